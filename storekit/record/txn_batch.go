@@ -117,5 +117,8 @@ func evaluateInPreparedStep[Q, A any](
 		prepare(s)
 		op.evaluateAll(s, qs, results)
 	})
+	if b.mayStillDecide(err) { // the step may still write to results
+		return slices.Repeat([]store.Result[A]{{Err: err}}, len(qs)), err
+	}
 	return withStepError(results, err), err
 }

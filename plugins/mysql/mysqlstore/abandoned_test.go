@@ -1,17 +1,23 @@
 package mysqlstore
 
 import (
+	"bytes"
 	"context"
 	"database/sql"
+	"errors"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/go-sql-driver/mysql"
 
+	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 	"github.com/anarchon-go/anarchon/internal/testkit/tier"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 	"github.com/anarchon-go/anarchon/plugins/internal/testproxy"
+	"github.com/anarchon-go/anarchon/storekit"
 	"github.com/anarchon-go/anarchon/storekit/record"
 )
 
@@ -71,4 +77,81 @@ func TestAbandonedSessionEnds(t *testing.T) {
 	const margin = 30 * time.Second
 	await.Within(t, "the end of the server's session", time.Minute+margin, func() bool { return len(ended) > 0 })
 	checkWorks(t, b)
+}
+
+// holdLockingRead returns a url that leads to url's server through a proxy. After a function is stored in
+// hold, the proxy calls it before it forwards the next locking read.
+func holdLockingRead(t *testing.T, url string, hold *atomic.Pointer[func()]) string {
+	t.Helper()
+	dsn, err := mysql.ParseDSN(url)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	holdRequest := func(data []byte) (_ []byte, disconnect bool) {
+		if !bytes.Contains(data, []byte("FOR UPDATE")) {
+			return data, false
+		}
+		if wait := hold.Swap(nil); wait != nil {
+			(*wait)()
+		}
+		return data, false
+	}
+	proxy := testproxy.Start(t, dsn.Addr, func() (requests, responses testproxy.Filter) { return holdRequest, nil })
+	dsn.Addr = proxy.Addr()
+	return dsn.FormatDSN()
+}
+
+func TestFinishCommitsAfterItsCallerGaveUp(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		name     string
+		jobs     int
+		timeout  time.Duration
+		borrowed bool
+	}{
+		{name: "one job", jobs: 1, timeout: callTimeout},
+		{name: "one job with the host's margin", jobs: 1, timeout: callTimeout + 100*time.Millisecond},
+		{name: "batch", jobs: 3, timeout: callTimeout},
+		{name: "FromDB", jobs: 3, timeout: callTimeout, borrowed: true},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			o := freshOptions(t)
+			var hold atomic.Pointer[func()]
+			url := holdLockingRead(t, o["url"].(string), &hold)
+			var b storekit.Backend
+			if c.borrowed {
+				b = mustStartOn(t, serviceDB(t, url), o)
+			} else {
+				b = mustStart(t, with(o, "url", url))
+			}
+
+			var finishes []store.FinishRequest
+			for _, q := range backendtest.Claims(c.jobs, time.Now().UnixMilli()) {
+				won := backendtest.MustClaim(t, b, q, store.VerdictWon)
+				finishes = append(finishes, store.FinishRequest{Job: q.Job, Slot: q.Slot, Token: won.Token, Outcome: store.OutcomeSuccess})
+			}
+
+			// The caller gives up during the read, which the server receives only after the call has returned.
+			ctx, giveUp := context.WithTimeout(t.Context(), c.timeout)
+			defer giveUp()
+			returned := make(chan struct{})
+			hold.Store(new(func() {
+				giveUp()
+				<-returned
+			}))
+			results := b.(storekit.FinishBatcher).FinishBatch(ctx, finishes)
+			close(returned)
+
+			for i, q := range finishes {
+				if err := results[i].Err; err == nil || errors.Is(err, store.ErrNotApplied) {
+					t.Errorf("the finish of %s returned the error %v, want an unknown outcome", q.Job, err)
+				}
+				await.Until(t, "the success of "+q.Job+" is stored", func() bool {
+					h, err := b.History(t.Context(), store.HistoryRequest{Job: q.Job, Limit: 1})
+					return err == nil && len(h.Attempts) == 1 && h.Attempts[0].Status == store.StatusSuccess
+				})
+			}
+		})
+	}
 }
