@@ -34,7 +34,7 @@ type simCoverage struct {
 	FinalGraces, FailuresHandedOver int
 
 	// Outages.
-	StartsInOutage, DescribedLate int
+	StartsInOutage, DescribedLate, SlowRenewalsWhileFinishing int
 
 	// Hanging commits.
 	HungGrants, HungCatchUps, HungRetries, HungManualRuns, HungTakeovers int
