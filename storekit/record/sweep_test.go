@@ -277,3 +277,19 @@ func checkClaimIDs(t testing.TB, m *memory) {
 		t.Errorf("claim ids = %q, want those of the unfinished runs, %q", got, want)
 	}
 }
+
+func TestRouterReadsAThousandKeysInOneRequest(t *testing.T) {
+	f := newSweepFixture(t, 1000)
+
+	f.requests = 0
+	answer, err := f.b.Jobs(t.Context(), store.JobsRequest{Jobs: f.names, OpenSlot: noon - 1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(answer.Open) > 0 {
+		t.Errorf("%d jobs are open, want none", len(answer.Open))
+	}
+	if f.requests != 1 {
+		t.Errorf("the open slots took %d requests, want 1", f.requests)
+	}
+}
