@@ -7,10 +7,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -20,96 +20,107 @@ import (
 )
 
 var (
-	slowRounds   = flag.Int("slow.rounds", 2, "how often TestSlowStore repeats each cell")
-	slowColumns  = flag.String("slow.columns", "postgres river mariadb redis", "the servers of TestSlowStore; pgbouncer is one more")
+	slowCells    = flag.String("slow.cells", "", "cells that TestSlowStore runs concurrently instead of the limits, such as postgres/10x200/sync=2s")
+	slowRounds   = flag.Int("slow.rounds", 1, "how often TestSlowStore repeats each cell")
 	slowPrograms = flag.String("slow.programs", "", "builds of ./slowinstance that TestSlowStore compares; A+B is a fleet of both")
 	slowLogs     = flag.String("slow.logs", "", "a directory for the logs of TestSlowStore's instances")
 )
 
 // The timeline of a trial, relative to the time at which all jobs are due.
 const (
-	faultStart   = -5 * time.Second
-	faultEnd     = faultStart + 2*time.Minute
-	countedSlots = 3               // that are counted: two during the fault, and one just after it
-	trialEnd     = 3 * time.Minute // leaves time for a takeover of the last slot
+	faultStart    = -5 * time.Second
+	faultEnd      = faultStart + 2*time.Minute
+	incidentStart = 3 * time.Second // most handlers are running
+	countedSlots  = 3               // that are counted: two during the fault, and one just after it
+	trialEnd      = 3 * time.Minute // leaves time for a takeover of the last slot
 )
 
-// slowRow is a fleet and its fault.
-type slowRow struct {
-	name            string
-	instances, jobs int
-	fault           fault
-
-	// outOfReach lists the columns that may miss minutely slots. docs/reference/benchmarks.md has the causes.
-	outOfReach []string
-}
-
-// slowSessions groups the rows that run concurrently. The largest fleet would disturb the others.
-var slowSessions = [][]slowRow{
-	{
-		{name: "commits", instances: 10, jobs: 200, fault: fault{sync: 3 * time.Second}, outOfReach: []string{"mariadb", "redis"}},
-		{name: "statements", instances: 3, jobs: 200, fault: fault{statement: 5 * time.Second}, outOfReach: []string{"mariadb", "redis"}},
-		{name: "cpu", instances: 10, jobs: 200, fault: fault{cores: 0.02}, outOfReach: []string{"postgres", "mariadb"}},
-		{name: "healthy", instances: 3, jobs: 50},
-		{name: "healthy-large", instances: 3, jobs: 1000},
-	},
-	{
-		{name: "cpu-large", instances: 30, jobs: 1000, fault: fault{cores: 0.05}, outOfReach: []string{"postgres", "mariadb"}},
-	},
-}
-
 // TestSlowStore makes a server slow for two minutes, from just before all jobs are due, and counts
-// the runs that are lost or repeated.
+// the runs that are lost or repeated. It logs one line for each trial, which begins with "result".
+//
+// At each of [slowLimits], no run may be missed or repeated. One step beyond, and in a cell of the flag
+// -slow.cells, no hourly or nightly run may be lost. River's results are only logged.
 func TestSlowStore(t *testing.T) {
+	sessions := limitSessions()
+	if *slowCells != "" {
+		sessions = [][]slowCell{parseSlowCells(t, *slowCells)}
+	}
+
 	fleets := strings.Fields(*slowPrograms)
 	if len(fleets) == 0 {
 		fleets = []string{proc.Program{Package: "./slowinstance"}.Build(t, "current")}
 	}
 
-	for _, rows := range slices.Repeat(slowSessions, *slowRounds) {
+	for _, cells := range slices.Repeat(sessions, *slowRounds) {
 		var trials []slowTrial
-		for _, row := range rows {
-			for _, column := range strings.Fields(*slowColumns) {
-				for _, fleet := range fleets {
-					trials = append(trials, slowTrial{slowRow: row, column: column, programs: strings.Split(fleet, "+")})
+		for _, cell := range cells {
+			for i, fleet := range fleets {
+				if i == 0 || cell.column != workload.River { // River is the same in every build
+					trials = append(trials, slowTrial{slowCell: cell, programs: strings.Split(fleet, "+")})
 				}
 			}
 		}
-		runTrials(t, trials)
+		runSession(t, trials)
 	}
 }
 
-// runTrials starts the trials in turn, and then runs them concurrently, because they mostly wait.
-func runTrials(t *testing.T, trials []slowTrial) {
-	var running sync.WaitGroup
+func parseSlowCells(t *testing.T, list string) (cells []slowCell) {
+	for text := range strings.FieldsSeq(list) {
+		cell, err := parseSlowCell(text)
+		if err != nil {
+			t.Fatalf("-slow.cells: %s: %v", text, err)
+		}
+		cells = append(cells, cell)
+	}
+	return cells
+}
+
+// runSession runs the trials concurrently, because they mostly wait. It first prepares all servers, and then
+// starts all fleets, so that neither disturbs a fault. The trials' slots are spread evenly over the minute.
+func runSession(t *testing.T, trials []slowTrial) {
+	const startupPerInstance = 250 * time.Millisecond
+	startup := 10 * time.Second
 	for _, trial := range trials {
-		started := make(chan struct{})
-		markStarted := sync.OnceFunc(func() { close(started) })
+		startup += time.Duration(trial.instances) * startupPerInstance
+	}
+
+	var preparing, running sync.WaitGroup
+	preparing.Add(len(trials))
+	firstDue := sync.OnceValue(func() time.Time {
+		preparing.Wait()
+		return time.Now().Add(startup + time.Minute) // one slot precedes the fault
+	})
+
+	cpus := make(chan struct{}, runtime.NumCPU())
+	withCPU := func(work func()) {
+		cpus <- struct{}{}
+		defer func() { <-cpus }()
+		work()
+	}
+
+	for i, trial := range trials {
+		markPrepared := sync.OnceFunc(preparing.Done)
 		running.Go(func() {
-			defer markStarted()
-			t.Run(trial.name(), func(t *testing.T) { trial.run(t, markStarted) })
+			defer markPrepared()
+			t.Run(trial.name(), func(t *testing.T) {
+				var server *slowServer
+				withCPU(func() { server = startSlowServer(t, trial.slowCell) })
+				markPrepared()
+
+				offset := time.Minute * time.Duration(i) / time.Duration(len(trials))
+				due := firstDue().Add(offset).Truncate(time.Second)
+				var fleet []*proc.Process
+				withCPU(func() { fleet = trial.startFleet(t, server, due) })
+				trial.run(t, server, fleet, due)
+			})
 		})
-		<-started
 	}
 	running.Wait()
 }
 
-var startedTrials atomic.Int64
-
-// nextDue returns a time for a trial's jobs. It leaves time to start and for one slot before the
-// fault. Its second of the minute is far from those of the previous trials, so that they take turns.
-func nextDue(startup time.Duration) time.Time {
-	const goldenSection = 37 * time.Second // of a minute
-	second := time.Duration(startedTrials.Add(1)) * goldenSection % time.Minute
-
-	earliest := time.Now().Add(startup + time.Minute)
-	return earliest.Add(-second).Truncate(time.Minute).Add(time.Minute + second)
-}
-
 // slowTrial is one cell in one round.
 type slowTrial struct {
-	slowRow
-	column   string
+	slowCell
 	programs []string // which the instances take in turn
 }
 
@@ -118,12 +129,40 @@ func (tr slowTrial) name() string {
 	for _, path := range tr.programs {
 		programs = append(programs, filepath.Base(path))
 	}
-	return tr.slowRow.name + "/" + tr.column + "/" + strings.Join(programs, "+")
+	return tr.String() + "/" + strings.Join(programs, "+")
 }
 
-func (tr slowTrial) run(t *testing.T, markStarted func()) {
-	server, fleet, due := tr.start(t)
-	markStarted()
+// startFleet starts the instances of jobs that are all due at the given time.
+func (tr slowTrial) startFleet(t *testing.T, server *slowServer, due time.Time) (fleet []*proc.Process) {
+	cfg, err := json.Marshal(workload.Config{
+		Backend:    server.backend,
+		URL:        server.url,
+		Jobs:       tr.jobs,
+		Due:        due,
+		Lease:      tr.lease,
+		IsBorrowed: tr.borrowed,
+		IsCluster:  tr.column == "cluster",
+	})
+	check(t, err)
+
+	// The first instance starts alone, in case it has to set up the store.
+	for i := range tr.instances {
+		fleet = append(fleet, proc.Start(t, exec.Command(tr.programs[i%len(tr.programs)], string(cfg))))
+		if i == 0 {
+			fleet[0].Expect("ready")
+		}
+	}
+	for _, instance := range fleet[1:] {
+		instance.Expect("ready")
+	}
+
+	if time.Until(due) < time.Minute {
+		t.Fatal("the instances were not ready for the slot before the fault; use an idle machine")
+	}
+	return fleet
+}
+
+func (tr slowTrial) run(t *testing.T, server *slowServer, fleet []*proc.Process, due time.Time) {
 	defer saveLogs(t, fleet)
 
 	sleepUntil := func(offset time.Duration) { time.Sleep(time.Until(due.Add(offset))) }
@@ -134,6 +173,21 @@ func (tr slowTrial) run(t *testing.T, markStarted func()) {
 
 	sleepUntil(faultStart)
 	server.setSlow(t, true)
+
+	sleepUntil(incidentStart)
+	var incidents sync.WaitGroup
+	defer incidents.Wait()
+	if tr.outage > 0 {
+		incidents.Go(func() { server.network.interrupt(tr.outage) })
+	}
+	if tr.lock > 0 {
+		incidents.Go(func() {
+			if err := server.lockRow(t); err != nil {
+				t.Errorf("locking a row: %v", err)
+			}
+		})
+	}
+
 	sleepUntil(faultEnd)
 	server.setSlow(t, false)
 
@@ -142,42 +196,31 @@ func (tr slowTrial) run(t *testing.T, markStarted func()) {
 	check(t, err)
 
 	c := countStarts(t, fleet, tr.jobs, due)
-	t.Logf("%s: minutely missed %d of %d, others lost %d of %d, repeated %d; delay median %.2f s, longest %.1f s; "+
-		"busiest instance %.0f%%; server CPU %d ms, requests %d, connects %d",
+	t.Logf("result %s: minutely missed %d of %d, others lost %d of %d, repeated %d; delay median %.2f s, longest %.1f s; "+
+		"busiest instance %.0f%%; log lines %d; server CPU %d ms, requests %d, connects %d",
 		tr.name(), c.missed, c.minutely, c.lost, c.rare, c.repeated, c.median.Seconds(), c.longest.Seconds(),
-		100*c.busiestShare, (cpu - cpuBefore).Milliseconds(), server.meter.requests.Load(), server.meter.connects.Load())
+		100*c.busiestShare, countLogLines(fleet), (cpu - cpuBefore).Milliseconds(), server.meter.requests.Load(), server.meter.connects.Load())
 
 	if tr.column == workload.River {
 		return
 	}
-	if c.missed > 0 && !slices.Contains(tr.outOfReach, tr.column) {
-		t.Errorf("%d minutely slots were missed, want none", c.missed)
-	}
 	if c.lost > 0 {
 		t.Errorf("%d hourly and nightly runs were lost, want none", c.lost)
 	}
-	if c.repeated > 0 {
+	if tr.isWithinLimit && c.missed > 0 {
+		t.Errorf("%d minutely slots were missed, want none", c.missed)
+	}
+	if tr.isWithinLimit && c.repeated > 0 {
 		t.Errorf("%d runs started twice, want none", c.repeated)
 	}
 }
 
-// start starts the server and the instances, and returns when all jobs are due.
-func (tr slowTrial) start(t *testing.T) (server *slowServer, fleet []*proc.Process, due time.Time) {
-	server = startSlowServer(t, tr.column, tr.fault)
-	due = nextDue(5*time.Second + time.Duration(tr.instances)*time.Second)
-	cfg, err := json.Marshal(workload.Config{Backend: server.backend, URL: server.url, Jobs: tr.jobs, Due: due})
-	check(t, err)
-
-	for i := range tr.instances {
-		instance := proc.Start(t, exec.Command(tr.programs[i%len(tr.programs)], string(cfg)))
-		instance.Expect("ready")
-		fleet = append(fleet, instance)
+// countLogLines returns the number of warnings and errors that the instances have logged.
+func countLogLines(fleet []*proc.Process) (n int) {
+	for _, instance := range fleet {
+		n += strings.Count(instance.Stderr(), "\n")
 	}
-
-	if time.Until(due) < time.Minute {
-		t.Fatal("the instances were not ready for the slot before the fault; use an idle machine")
-	}
-	return server, fleet, due
+	return n
 }
 
 // saveLogs writes the instances' logs into the directory of the flag -slow.logs.

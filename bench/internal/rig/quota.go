@@ -3,6 +3,7 @@ package rig
 import (
 	"context"
 	"fmt"
+	"math"
 	"strings"
 
 	"github.com/moby/moby/api/types/container"
@@ -22,11 +23,13 @@ func QuotaOf(ctx context.Context, c *containers.Container) (Quota, error) {
 }
 
 // Set limits the container to a number of cores. A container that has used its share of a 50 ms period
-// stalls for the rest of that period.
+// stalls for the rest of that period. Below 0.02 cores the period is longer, because the kernel's smallest
+// share is 1 ms.
 func (q Quota) Set(ctx context.Context, cores float64) error {
 	const (
-		period   = 50_000 // µs
-		minCores = 0.02   // the kernel's smallest quota is 1 ms
+		usualPeriod = 50_000 // µs
+		minShare    = 1000   // µs
+		minCores    = 0.001  // the kernel's longest period is 1 s
 	)
 	if cores < minCores {
 		return fmt.Errorf("the CPU quota is %v cores; it must be at least %v", cores, minCores)
@@ -38,7 +41,8 @@ func (q Quota) Set(ctx context.Context, cores float64) error {
 	}
 	defer engine.Close()
 
-	limit := container.Resources{CPUPeriod: period, CPUQuota: int64(cores * period)}
+	share := max(minShare, math.Round(cores*usualPeriod))
+	limit := container.Resources{CPUPeriod: int64(math.Round(share / cores)), CPUQuota: int64(share)}
 	_, err = engine.ContainerUpdate(ctx, q.containerID, client.ContainerUpdateOptions{Resources: &limit})
 	return err
 }

@@ -10,12 +10,19 @@ import (
 // River is the value of Config.Backend that selects River on PostgreSQL instead of anarchon.
 const River = "river"
 
+// HistorySize is the number of runs that the store keeps of each job. It is anarchon's default.
+const HistorySize = 100
+
 // Config configures an instance.
 type Config struct {
 	Backend string // the name of a plugin, or River
 	URL     string
 	Jobs    int
 	Due     time.Time // a whole second at which all jobs are due
+
+	Lease      time.Duration // 0 means the default
+	IsBorrowed bool          // the backend uses a pool of the service
+	IsCluster  bool          // URL leads to a Redis Cluster
 }
 
 // Start reports that a handler has started.

@@ -1,0 +1,67 @@
+package bench
+
+import (
+	"time"
+
+	"github.com/anarchon-go/anarchon/bench/slowinstance/workload"
+)
+
+// The fleets of TestSlowStore.
+var (
+	smallFleet = fleetSize{instances: 10, jobs: 200}
+	largeFleet = fleetSize{instances: 30, jobs: 1000}
+)
+
+// slowLimit holds the harshest faults at which three trials in a row miss no run. The steps are doublings.
+// A zero value means that the limit is not measured.
+type slowLimit struct {
+	column string
+
+	sync, statement time.Duration // with smallFleet
+	cores           float64       // likewise
+	largeCores      float64       // with largeFleet
+}
+
+var slowLimits = []slowLimit{
+	{column: "postgres"},
+	{column: workload.River},
+	{column: "mariadb"},
+	{column: "mysql"},
+	{column: "redis"},
+}
+
+// cells returns a cell for each limit, with a fault that is factor times as harsh.
+func (l slowLimit) cells(factor int) (cells []slowCell) {
+	add := func(fleet fleetSize, f fault) {
+		if f != (fault{}) {
+			cells = append(cells, slowCell{column: l.column, fleetSize: fleet, fault: f})
+		}
+	}
+
+	add(smallFleet, fault{sync: l.sync * time.Duration(factor)})
+	add(smallFleet, fault{statement: l.statement * time.Duration(factor)})
+	add(smallFleet, fault{cores: l.cores / float64(factor)})
+	add(largeFleet, fault{cores: l.largeCores / float64(factor)})
+	return cells
+}
+
+// limitSessions returns the cells at and one step beyond slowLimits, in groups that run concurrently. At the
+// limits, the large fleets have their own group, because they would disturb the others.
+func limitSessions() [][]slowCell {
+	var small, large, beyond []slowCell
+	for _, limit := range slowLimits {
+		for _, cell := range limit.cells(1) {
+			cell.isWithinLimit = true
+			if cell.fleetSize == largeFleet {
+				large = append(large, cell)
+			} else {
+				small = append(small, cell)
+			}
+		}
+
+		if limit.column != workload.River {
+			beyond = append(beyond, limit.cells(2)...)
+		}
+	}
+	return [][]slowCell{small, large, beyond}
+}
