@@ -23,11 +23,11 @@ type slowLimit struct {
 }
 
 var slowLimits = []slowLimit{
-	{column: "postgres"},
-	{column: workload.River},
-	{column: "mariadb"},
-	{column: "mysql"},
-	{column: "redis"},
+	{column: "postgres", sync: time.Second, statement: 2 * time.Second, cores: 0.1, largeCores: 0.1},
+	{column: workload.River, sync: time.Second, statement: 2 * time.Second, cores: 0.1, largeCores: 0.1},
+	{column: "mariadb", sync: time.Second, statement: 2 * time.Second, cores: 0.1, largeCores: 0.1},
+	{column: "mysql", sync: time.Second, statement: 2 * time.Second, cores: 0.1, largeCores: 0.1},
+	{column: "redis", sync: time.Second, statement: 2 * time.Second, cores: 0.1, largeCores: 0.1},
 }
 
 // cells returns a cell for each limit, with a fault that is factor times as harsh.
