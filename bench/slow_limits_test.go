@@ -23,11 +23,11 @@ type slowLimit struct {
 }
 
 var slowLimits = []slowLimit{
-	{column: "postgres", sync: time.Second, statement: 2 * time.Second, cores: 0.1, largeCores: 0.1},
-	{column: workload.River, sync: time.Second, statement: 2 * time.Second, cores: 0.1, largeCores: 0.1},
-	{column: "mariadb", sync: time.Second, statement: 2 * time.Second, cores: 0.1, largeCores: 0.1},
-	{column: "mysql", sync: time.Second, statement: 2 * time.Second, cores: 0.1, largeCores: 0.1},
-	{column: "redis", sync: time.Second, statement: 2 * time.Second, cores: 0.1, largeCores: 0.1},
+	{column: "postgres", sync: 2 * time.Second, statement: 2 * time.Second, cores: 0.025, largeCores: 0.1},
+	{column: workload.River, sync: 4 * time.Second, statement: 2 * time.Second, cores: 0.025, largeCores: 0.1},
+	{column: "mariadb", sync: time.Second, statement: 2 * time.Second, cores: 0.025},
+	{column: "mysql", sync: 500 * time.Millisecond, statement: 2 * time.Second, cores: 0.025},
+	{column: "redis", sync: time.Second, statement: 4 * time.Second, cores: 0.00625},
 }
 
 // cells returns a cell for each limit, with a fault that is factor times as harsh.
