@@ -30,7 +30,7 @@ The backends that forget a slot after some time were tested with a memory window
 
 No run covers a power loss, a failover, a network partition between the store's nodes, or a restore from a backup.
 
-\`make test-servers\` also tests the other variants: older servers, Valkey, Redis Cluster, Sentinel, PgBouncer, and servers with a skewed clock or a stalled disk. The results of those variants are not on this page. On NATS, \`server/stalled-disk\` makes writes fail instead of hang, and with the strategy \`lease\` it finds an unsafe server only in some runs.
+\`make test-servers\` also tests the other variants: older servers, Valkey, Redis Cluster, Sentinel, PgBouncer, and servers with a skewed clock or a stalled disk. The results of those variants are not on this page.
 
 $tables
 PAGE

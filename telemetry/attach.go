@@ -38,6 +38,8 @@ func (t *Telemetry) Attach(s store.Store, opts core.Options) (store.Store, core.
 // Calls to the store in memory are not recorded, so the metrics of store calls, claims and lease
 // margins still describe only the shared store. Do not also wrap the handlers in [Telemetry.Handler],
 // or pass the options that [Telemetry.Attach] has returned, because each run would count twice.
+//
+// The history of these jobs ends with the process, so a restart ends a job's alert until it fails again.
 func (t *Telemetry) AttachUnshared(opts core.Options) core.Options { return t.withHooks(opts) }
 
 func (t *Telemetry) withHooks(opts core.Options) core.Options {
