@@ -10,7 +10,7 @@ import (
 )
 
 // restartAfterTheNextSlot starts an instance at 2:02, and checks that it runs the slot of 2:00 and reports
-// nothing about the unfinished run of 1:00. "Runs that a newer run ends" in monitoring.md describes this.
+// nothing about the unfinished run of 1:00. "What to alert on" in monitoring.md describes this.
 func (w *world) restartAfterTheNextSlot(job core.Job) {
 	w.t.Helper()
 	at(2*time.Hour + 2*time.Minute)
