@@ -1,7 +1,9 @@
 package mysqlstore
 
 import (
+	"context"
 	"database/sql"
+	"strings"
 	"testing"
 	"time"
 
@@ -64,6 +66,43 @@ func TestTimeoutKeepsConnection(t *testing.T) {
 				p.Backend = mustStartOn(t, db, o)
 			}
 			p.TimeoutKeepsConnection(t)
+		})
+	}
+}
+
+// Without a ping, the claim would be sent on the silent connection, and fail. With several hosts,
+// the driver's connection is wrapped in a primaryConn, which must pass the ping on.
+func TestSilentIdleConnectionIsReplaced(t *testing.T) {
+	t.Parallel()
+	for name, hosts := range map[string]int{"one host": 1, "two hosts": 2} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			o := freshOptions(t)
+			dsn, err := mysql.ParseDSN(o["url"].(string))
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			var links []*backendtest.Link
+			var addrs []string
+			for range hosts {
+				link := backendtest.NewLink(t, dsn.Addr)
+				links = append(links, link)
+				addrs = append(addrs, link.Addr())
+			}
+			url := "mysql://" + strings.Join(addrs, ",") + "/" + dsn.DBName
+			b := mustStart(t, with(o, "url", url, "username", dsn.User, "password", dsn.Passwd))
+
+			for _, link := range links {
+				link.Silence()
+			}
+			time.Sleep(pingAfter) // the idle time is the condition
+
+			ctx, cancel := context.WithTimeout(t.Context(), callTimeout)
+			defer cancel()
+			if _, err := b.Claim(ctx, claimOf("a")); err != nil {
+				t.Errorf("claim: %v; want a response on a new connection", err)
+			}
 		})
 	}
 }
