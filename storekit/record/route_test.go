@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -210,6 +211,39 @@ func TestSkippedJobKeepsItsClaimID(t *testing.T) {
 		s.lockJobs(time.Hour, "a")
 		if r := b.ClaimBatch(t.Context(), []store.ClaimRequest{holder, reusesID})[1]; !errors.Is(r.Err, store.ErrInvalid) {
 			t.Errorf("the claim with the id of a skipped job = %+v, want ErrInvalid", r)
+		}
+	})
+}
+
+// lateStore is a router whose steps return before they call decide.
+type lateStore struct {
+	*routerStore
+	continued sync.WaitGroup
+}
+
+func (s *lateStore) StepSkipLocked(ctx context.Context, lock []string, read []Range, decide decideSkipping) error {
+	s.continued.Go(func() { _ = s.routerStore.StepSkipLocked(context.WithoutCancel(ctx), lock, read, decide) })
+	return store.ErrUnknown
+}
+
+// With -race, this test also fails if the caller uses memory that the step still writes.
+func TestFinishThatOutlastsItsCallIsUnknown(t *testing.T) {
+	withRouter(t, func(t *testing.T, s *routerStore, b *backend) {
+		var finishes []store.FinishRequest
+		for _, job := range []string{"a", "b"} {
+			token := mustWin(t, b, newClaim(job, noon)).Token
+			finishes = append(finishes, store.FinishRequest{Job: job, Slot: noon, Token: token, Outcome: store.OutcomeSuccess})
+		}
+
+		s.delay = time.Second
+		late := &lateStore{routerStore: s}
+		results := open(t, late, "n").FinishBatch(t.Context(), finishes)
+		late.continued.Wait()
+
+		for i, r := range results {
+			if r.Err == nil || errors.Is(r.Err, store.ErrNotApplied) {
+				t.Errorf("finish %d returned the error %v, want an unknown outcome", i, r.Err)
+			}
 		}
 	})
 }

@@ -293,3 +293,15 @@ func TestRouterReadsAThousandKeysInOneRequest(t *testing.T) {
 		t.Errorf("the open slots took %d requests, want 1", f.requests)
 	}
 }
+
+func TestRouterReadsAThousandControlKeysInOneRequest(t *testing.T) {
+	f := newSweepFixture(t, 1000)
+
+	f.requests = 0
+	if _, err := f.b.GetControl(t.Context(), store.GetControlRequest{Keys: f.names}); err != nil {
+		t.Fatal(err)
+	}
+	if f.requests != 1 {
+		t.Errorf("the control records took %d requests, want 1", f.requests)
+	}
+}
