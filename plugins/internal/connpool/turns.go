@@ -90,8 +90,9 @@ func (p *Pool[C]) isPingDue(priority Priority) bool {
 	return priority != Heartbeat && p.takesTurns(now) && now.Sub(p.lag.pingedAt) >= pingInterval
 }
 
-// maxTurnOf returns for how long a call in flight may delay a call with the given context. A heartbeat or a
-// finish keeps half of its timeout, which is in proportion to its lease.
+// maxTurnOf returns for how long a call in flight may delay a call with the given context. For a heartbeat or a
+// finish that is half of its timeout, which is in proportion to its lease. The limit applies to each call in
+// flight, so a call that waits for several can use up its timeout.
 func maxTurnOf(ctx context.Context, priority Priority) time.Duration {
 	deadline, hasDeadline := ctx.Deadline()
 	if hasDeadline && (priority == Heartbeat || priority == Finish) {
