@@ -37,7 +37,7 @@ func startAsynqAll(_ context.Context, in *instance) (stop func()) {
 func startAsynq(in *instance, scheduling bool, options func(asynqRun) []asynq.Option) (stop func()) {
 	redis := asynq.RedisClientOpt{Addr: in.Addr}
 	server := asynq.NewServer(redis, asynq.Config{
-		Concurrency: in.Jobs, // the other schedulers have no concurrency limit
+		Concurrency: in.Mix.jobs(), // the other schedulers have no concurrency limit
 		LogLevel:    asynq.FatalLevel,
 	})
 
@@ -66,15 +66,15 @@ func startAsynq(in *instance, scheduling bool, options func(asynqRun) []asynq.Op
 	// asynq's cron syntax has no seconds, and @every counts from the scheduler's start. The
 	// scheduler is therefore started exactly at a slot.
 	spec := "0 3 1 1 *" // once a year, for idle jobs
-	if in.Period > 0 {
-		spec = fmt.Sprint("@every ", in.Period)
+	if in.period(0) > 0 {
+		spec = fmt.Sprint("@every ", in.period(0))
 	}
-	for i := range in.Jobs {
+	for i := range in.Mix.jobs() {
 		must(scheduler.Register(spec, asynq.NewTask("job", payload(asynqRun{Job: i}))))
 	}
 
-	if in.Period > 0 {
-		time.Sleep(time.Until(in.slot(0, time.Now()).Add(in.Period)))
+	if in.period(0) > 0 {
+		time.Sleep(time.Until(in.slot(0, time.Now()).Add(in.period(0))))
 	}
 	check(scheduler.Start())
 

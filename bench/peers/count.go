@@ -1,13 +1,15 @@
 package main
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
 
 // counts summarizes the runs of the measured slots.
 type counts struct {
-	runs    int           // handlers that were started
+	runs    int           // handlers that were started, without retries
+	retries int           // handlers that were started again after a failure
 	busiest int           // handlers started on the busiest instance of each slot
 	once    int           // (job, slot) that ran once
 	more    int           // (job, slot) that ran several times
@@ -17,28 +19,40 @@ type counts struct {
 	longest time.Duration
 }
 
-// count summarizes the starts of w.slots slots, beginning with first. If the scheduler does not
-// report the slot of a start, the start is attributed to the most recent slot.
-func count(starts []start, w workload, first time.Time) (c counts) {
-	type run struct{ job, slot int }
-	type share struct{ slot, instance int }
+// count summarizes the starts of in's jobs for the slots from first until just before end. Jobs share a
+// slot if they are due in the same second. If the scheduler does not report the slot of a start, the
+// start is attributed to the job's most recent slot. A retry counts if it started in the measured time.
+func count(starts []start, in instance, first, end time.Time) (c counts) {
+	type run struct {
+		job  int
+		slot int64
+	}
+	type share struct {
+		instance int
+		slot     int64
+	}
 	startCounts := map[run]int{}
 	firstDelays := map[run]time.Duration{}
-	shares := map[share]int{}       // starts of each instance in each slot
-	busiest := make([]int, w.slots) // by slot, the largest share
+	shares := map[share]int{}  // starts of each instance in each slot
+	busiest := map[int64]int{} // by slot, the largest share
+	isMeasured := func(t time.Time) bool { return !t.Before(first) && t.Before(end) }
 
 	for _, s := range starts {
 		at := time.UnixMicro(s.At)
-		slot := at.Truncate(w.period)
-		if s.Slot != 0 {
-			slot = time.UnixMicro(s.Slot)
+		if s.IsRetry {
+			if isMeasured(at) {
+				c.retries++
+			}
+			continue
 		}
-		r := run{job: s.Job, slot: int(slot.Sub(first) / w.period)}
-		if slot.Before(first) || r.slot >= w.slots {
+
+		slot := in.slot(s.Job, time.UnixMicro(cmp.Or(s.Slot, s.At)))
+		if !isMeasured(slot) {
 			continue
 		}
 
 		c.runs++
+		r := run{job: s.Job, slot: slot.Unix()}
 		own := share{slot: r.slot, instance: s.Instance}
 		shares[own]++
 		busiest[r.slot] = max(busiest[r.slot], shares[own])
@@ -63,7 +77,7 @@ func count(starts []start, w workload, first time.Time) (c counts) {
 			c.more++
 		}
 	}
-	c.lost = w.jobs*w.slots - len(startCounts)
+	c.lost = in.runsDue(first, end) - len(startCounts)
 
 	if len(delays) == 0 {
 		return c

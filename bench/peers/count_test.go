@@ -18,7 +18,7 @@ func TestCount(t *testing.T) {
 
 	// Six runs are due: three jobs, at 0 ms and at 4,000 ms.
 	const ms = time.Millisecond
-	w := workload{jobs: 3, period: 4 * time.Second, slots: 2}
+	in := instance{Mix: mix{{Jobs: 3, Period: 4 * time.Second}}}
 
 	for _, c := range []struct {
 		name   string
@@ -44,9 +44,32 @@ func TestCount(t *testing.T) {
 			forSlot(2, 1*ms, 8000*ms),
 		}, counts{runs: 2, busiest: 2, once: 2, lost: 4, median: 4500 * ms, p99: 4500 * ms, longest: 4500 * ms}},
 	} {
-		if got := count(c.starts, w, first); got != c.want {
+		if got := count(c.starts, in, first, first.Add(8*time.Second)); got != c.want {
 			t.Errorf("%s: %+v; want %+v", c.name, got, c.want)
 		}
+	}
+}
+
+func TestCountOfSpreadJobs(t *testing.T) {
+	// Two jobs are due in each second, and each second's jobs run on one instance. The hourly jobs are due
+	// in the minutes 0 and 30, which are not measured.
+	in := instance{Mix: mix{{Jobs: 120, Period: time.Minute, Spread: true}, {Jobs: 2, Period: time.Hour, Spread: true}}}
+	hour := time.Unix(1_800_000_000, 0)
+	first := hour.Add(20500 * time.Millisecond)
+	const delay = 700 * time.Millisecond
+
+	var starts []start
+	for second := range 180 {
+		slot := hour.Add(time.Duration(second) * time.Second)
+		for job := range 2 {
+			starts = append(starts, start{Instance: second % 3, Job: second%60*2 + job, Slot: slot.UnixMicro(), At: slot.Add(delay).UnixMicro()})
+		}
+	}
+	starts[100].IsRetry = true
+
+	got := count(starts, in, first, first.Add(2*time.Minute))
+	if want := (counts{runs: 239, retries: 1, busiest: 239, once: 239, lost: 1, median: delay, p99: delay, longest: delay}); got != want {
+		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
 
@@ -56,7 +79,7 @@ func TestQuantiles(t *testing.T) {
 	for job := range 1000 {
 		starts = append(starts, start{Job: job, At: first.Add(time.Duration(job) * time.Millisecond).UnixMicro()})
 	}
-	got := count(starts, workload{jobs: 1000, period: 4 * time.Second, slots: 1}, first)
+	got := count(starts, instance{Mix: mix{{Jobs: 1000, Period: period}}}, first, first.Add(period))
 	if got.median != 500*time.Millisecond || got.p99 != 990*time.Millisecond || got.longest != 999*time.Millisecond {
 		t.Errorf("median %v, p99 %v, longest %v; want 500ms, 990ms, 999ms", got.median, got.p99, got.longest)
 	}

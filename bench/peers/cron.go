@@ -11,7 +11,7 @@ import (
 // startRobfig and startNetresearch run jobs in a single process, without a store.
 func startRobfig(_ context.Context, in *instance) (stop func()) {
 	c := robfig.New(robfig.WithSeconds())
-	for i := range in.Jobs {
+	for i := range in.Mix.jobs() {
 		must(c.AddFunc(in.cron(i), func() { in.ran(i, time.Time{}) }))
 	}
 	c.Start()
@@ -20,7 +20,7 @@ func startRobfig(_ context.Context, in *instance) (stop func()) {
 
 func startNetresearch(_ context.Context, in *instance) (stop func()) {
 	c := netresearch.New(netresearch.WithSeconds())
-	for i := range in.Jobs {
+	for i := range in.Mix.jobs() {
 		must(c.AddFunc(in.cron(i), func() { in.ran(i, time.Time{}) }))
 	}
 	c.Start()

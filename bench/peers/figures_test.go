@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -73,22 +72,19 @@ Details:
 func TestSelectRows(t *testing.T) {
 	for _, c := range []struct{ run, only, store, want string }{
 		{run: "/30$", want: "anarchon, in-process/redis/30; anarchon, in-process/postgres/30; River/postgres/30"},
-		{only: "no scheduler", want: "no scheduler/postgres/0/none due"},
+		{only: "no scheduler", want: "no scheduler/postgres/none"},
 		{run: "^robfig", want: "robfig/cron/none/idle"},
-		{only: "River", want: "River/postgres/3; River/postgres/30; River/postgres/3/minutely; River/postgres/3/minutely, long; River/postgres/3/spread; River/postgres/3/none due; " +
-			"River/postgres/30/slowdown; River/postgres/idle"},
+		{only: "River", run: "/3$|spread|slowdown|idle", want: "River/postgres/3; River/postgres/3x1000/spread/50ms-2s; River/postgres/30/slowdown; River/postgres/idle"},
 		{run: "/30$", store: "redis", want: "anarchon, in-process/redis/30"},
 	} {
-		wanted, err := selectRows(c.run, c.only, c.store)
+		wanted, err := selectRows(defaultSubjects, c.run, c.only, c.store)
 		if err != nil {
 			t.Fatal(err)
 		}
 
 		var ids []string
-		for _, s := range slices.Concat(subjects, idleSubjects) {
-			if wanted(s) {
-				ids = append(ids, s.id())
-			}
+		for _, s := range wanted {
+			ids = append(ids, s.id())
 		}
 		if got := strings.Join(ids, "; "); got != c.want {
 			t.Errorf("%+v selects %q", c, got)
@@ -96,21 +92,29 @@ func TestSelectRows(t *testing.T) {
 	}
 
 	for run, want := range map[string]string{"(": "not a regular expression", "River/redis": "River/postgres/30"} {
-		if _, err := selectRows(run, "", ""); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := selectRows(defaultSubjects, run, "", ""); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("-run %q: error %v; want one that contains %q", run, err, want)
+		}
+	}
+}
+
+func TestEverySubjectHasItsScheduler(t *testing.T) {
+	for _, s := range defaultSubjects {
+		if schedulers[s.name] == nil && s.name != noScheduler {
+			t.Errorf("%s: schedulers has no %q", s.id(), s.name)
 		}
 	}
 }
 
 // TestWait measures idle jobs in the test process, for the schedulers that need no store.
 func TestWait(t *testing.T) {
-	for _, s := range idleSubjects {
+	for _, s := range defaultSubjects {
 		if s.store != "" {
 			continue
 		}
 
 		var out bytes.Buffer
-		if err := reportIdleCost(s, instance{Jobs: 2000}, &out); err != nil {
+		if err := reportIdleCost(s.name, instance{Mix: mix{{Jobs: 2000}}}, &out); err != nil {
 			t.Fatal(err)
 		}
 		var w waits

@@ -31,7 +31,7 @@ func (g gocronLocker) start(_ context.Context, in *instance) (stop func()) {
 
 	s := must(gocron.NewScheduler(options...))
 	const withSeconds = true
-	for i := range in.Jobs {
+	for i := range in.Mix.jobs() {
 		must(s.NewJob(gocron.CronJob(in.cron(i), withSeconds), gocron.NewTask(in.ran, i, time.Time{}), gocron.WithName(job(i))))
 	}
 

@@ -1,167 +1,111 @@
 package main
 
 import (
-	"bufio"
-	"context"
-	"encoding/json"
+	"errors"
 	"fmt"
-	"io"
-	"log"
-	"os"
-	"runtime"
-	"sync"
+	"strconv"
+	"strings"
 	"time"
-
-	"github.com/anarchon-go/anarchon/bench/internal/rig"
 )
 
-// childConfig configures a child process. It is passed as JSON in an environment variable.
-type childConfig struct {
-	Subject  int  // index into subjects, or into idleSubjects if Waiting is set
-	Waiting  bool // measure the cost of jobs that are not due
-	Instance instance
+// instance holds the parameters of one instance of a subject.
+type instance struct {
+	Index       int    // from 0
+	Store       string // a key of storeNames
+	Addr        string // of the store; for SQLite, the path of the file
+	Mix         mix
+	Offset      time.Duration // shifts all slots by whole seconds, less than a minute
+	HistorySize int           // runs that are kept of each job; 0 means the scheduler's default
+
+	ran     func(job int, slot time.Time) // the handler of every job; slot is zero if the scheduler does not report it
+	retried func(job int)                 // the handler of a retry
+	pids    *[]int                        // the subject appends the processes that it starts
 }
 
-// start records the start of a handler.
-type start struct {
-	Instance int
-	Job      int
-	At       int64 // Unix microseconds
-	Slot     int64 // Unix microseconds; 0 if the scheduler does not report the slot
+// job returns the name of job i.
+func job(i int) string { return fmt.Sprintf("job-%05d", i) }
+
+// handle is the handler for schedulers that retry. A retry always succeeds, so a run that fails takes two
+// calls with any scheduler.
+func (in *instance) handle(job int, slot time.Time, isRetry bool) error {
+	if isRetry {
+		in.retried(job)
+		return nil
+	}
+
+	in.ran(job, slot)
+	if in.Mix.fails(job, slot) {
+		return errors.New("planned failure")
+	}
+	return nil
 }
 
-// A child process writes these messages to standard output as JSON lines.
-type (
-	ready struct{ PIDs []int } // the instance's process, followed by its plugin processes
-
-	// waits is the cost of jobs that are not due.
-	waits struct {
-		Bytes      float64 // heap and stacks, per job
-		Goroutines int     // total number of additional goroutines
-		Add        float64 // seconds to add and schedule all jobs
-	}
-)
-
-// runChild is the main function of a child process. It writes a ready message when the scheduler has
-// started, responds to each input line with the starts since the previous line, and stops at the
-// end of the input.
-func runChild(config childConfig, in io.Reader, out io.Writer) {
-	if config.Waiting {
-		check(reportIdleCost(idleSubjects[config.Subject], config.Instance, out))
-		return
+// cron returns a job's cron expression, with a seconds field. The expressions differ, so that a
+// parser cache gives no advantage. Idle jobs differ in their time of day. Jobs that are due
+// together differ only in the ten months that cannot be the current month in any time zone.
+func (in *instance) cron(job int) string {
+	// In every time zone, the current month is that of two days ago, or the next.
+	month := int(time.Now().AddDate(0, 0, -2).Month())
+	period := in.period(job)
+	if period == 0 {
+		inHalfAYear := (month+5)%12 + 1
+		return fmt.Sprintf("%d %d %d 1 %d *", job%60, job/60%60, job/3600%24, inHalfAYear)
 	}
 
-	subject := subjects[config.Subject]
-	pids := []int{os.Getpid()}
-	inst := config.Instance
-	inst.pids = &pids
-
-	var mu sync.Mutex
-	starts := make([]start, 0, 4*config.Instance.Jobs)
-	inst.ran = func(job int, slot time.Time) {
-		s := start{Instance: inst.Index, Job: job, At: time.Now().UnixMicro()}
-		if !slot.IsZero() {
-			s.Slot = slot.UnixMicro()
-		}
-
-		mu.Lock()
-		starts = append(starts, s)
-		mu.Unlock()
-
-		time.Sleep(subject.workOf(job, inst.Jobs))
-	}
-
-	stop := subject.start(context.Background(), &inst)
-	defer stop()
-	check(awaitIdle(pids))
-
-	answer := json.NewEncoder(out)
-	check(answer.Encode(ready{pids}))
-	for lines := bufio.NewScanner(in); lines.Scan(); {
-		mu.Lock()
-		since := starts
-		starts = make([]start, 0, cap(since))
-		mu.Unlock()
-		check(answer.Encode(since))
-	}
-}
-
-const (
-	// idleWindow is how long an instance must be idle to count as started. It is longer than the
-	// delays between the steps of any scheduler's startup, and fits between two slots.
-	idleWindow = 1500 * time.Millisecond
-	// startupTimeout is how long an instance may take to become idle.
-	startupTimeout = time.Minute
-)
-
-// awaitIdle waits until the processes have used at most one tick of CPU time during idleWindow.
-// Unless the store is stalled, a scheduler has then finished the work that it does in the background
-// after it starts, such as registering its jobs in the store.
-func awaitIdle(pids []int) error {
-	var idleSince time.Time
-	var base time.Duration
-	for began := time.Now(); time.Since(began) < startupTimeout; time.Sleep(idleWindow / 10) {
-		cpu, err := readCPU(pids)
-		if err != nil {
-			return err
-		}
-
-		if idleSince.IsZero() || cpu-base > rig.Tick {
-			idleSince = time.Now()
-			base = cpu
-		} else if time.Since(idleSince) >= idleWindow {
-			return nil
+	var months []string
+	for i := range 12 {
+		// The bits of the job's number select among the other ten months.
+		mayBeCurrent := i < 2
+		if mayBeCurrent || job>>(i-2)&1 == 1 {
+			months = append(months, strconv.Itoa((month-1+i)%12+1))
 		}
 	}
 
-	return fmt.Errorf("the instance was not idle for %v during its first %v; use fewer jobs, or measure on an idle machine", idleWindow, startupTimeout)
+	offset := in.offset(job)
+	secondAndMinute := fmt.Sprintf("%d/%d *", offset/time.Second, period/time.Second)
+	if period > time.Minute {
+		secondAndMinute = fmt.Sprintf("%d %d/%d", offset%time.Minute/time.Second, offset/time.Minute, period/time.Minute)
+	}
+	return fmt.Sprintf("%s * * %s *", secondAndMinute, strings.Join(months, ","))
 }
 
-// reportIdleCost measures the cost of jobs that are not due and writes the result to out.
-func reportIdleCost(s subject, inst instance, out io.Writer) error {
-	pids := []int{os.Getpid()}
-	inst.pids = &pids
-	inst.ran = func(int, time.Time) {}
+// period returns the time between a job's slots, or 0 if the job is not due.
+func (in *instance) period(job int) time.Duration {
+	set, _ := in.Mix.setOf(job)
+	return set.Period
+}
 
-	bytes, goroutines := inUse()
-	began := time.Now()
-	stop := s.start(context.Background(), &inst)
-	took := time.Since(began)
-	defer stop()
-
-	if err := awaitIdle(pids); err != nil {
-		return err
+// offset returns how long after a multiple of its period a job is due.
+func (in *instance) offset(job int) time.Duration {
+	set, index := in.Mix.setOf(job)
+	if set.Period == 0 {
+		return 0
 	}
 
-	bytesAfter, goroutinesAfter := inUse()
-	return json.NewEncoder(out).Encode(waits{
-		Bytes:      (bytesAfter - bytes) / float64(inst.Jobs),
-		Goroutines: goroutinesAfter - goroutines,
-		Add:        took.Seconds(),
-	})
-}
-
-// inUse returns the size of the live heap and the stacks in bytes, and the number of goroutines.
-func inUse() (bytes float64, goroutines int) {
-	runtime.GC()
-	runtime.GC() // a second cycle frees the objects that had finalizers
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	return float64(m.HeapAlloc + m.StackInuse), runtime.NumGoroutine()
-}
-
-// childConfigVariable holds a childConfig. If it is set, the program runs as a child process.
-const childConfigVariable = "PEERS_ORDER"
-
-// check exits the child process if err is not nil. The parent prints the error and continues with
-// the next subject.
-func check(err error) {
-	if err != nil {
-		log.Fatal(err)
+	offset := in.Offset
+	if set.Spread {
+		step := time.Second
+		if set.Period > time.Minute {
+			step = time.Minute
+		}
+		offset += (set.Period * time.Duration(index) / time.Duration(set.Jobs)).Truncate(step)
 	}
+	return offset % set.Period
 }
 
-func must[T any](v T, err error) T {
-	check(err)
-	return v
+// slot returns a job's most recent slot at time t. For a job that is not due, it returns t.
+func (in *instance) slot(job int, t time.Time) time.Time {
+	offset := in.offset(job)
+	return t.Add(-offset).Truncate(in.period(job)).Add(offset)
+}
+
+// runsDue returns the number of (job, slot) from first until just before end.
+func (in *instance) runsDue(first, end time.Time) (n int) {
+	const instant = time.Nanosecond
+	for job := range in.Mix.jobs() {
+		if period := in.period(job); period > 0 {
+			n += int(in.slot(job, end.Add(-instant)).Sub(in.slot(job, first.Add(-instant))) / period)
+		}
+	}
+	return n
 }

@@ -25,6 +25,8 @@ type result struct {
 	subject
 	counts
 	workload    workload      // of each round
+	template    instance      // the parameters that all instances share
+	statements  [][]string    // of the last round of a light load; see topStatements
 	store       load          // during the measured slots
 	instanceCPU time.Duration // of all instances during the measured slots
 	readingCost time.Duration // CPU time that measureLight subtracted from store
@@ -35,10 +37,13 @@ type result struct {
 // plus adds another round of the subject.
 func (r result) plus(s result) result {
 	return result{
-		subject:  s.subject,
-		workload: s.workload,
+		subject:    s.subject,
+		workload:   s.workload,
+		template:   s.template,
+		statements: s.statements,
 		counts: counts{
 			runs:    r.runs + s.runs,
+			retries: r.retries + s.retries,
 			busiest: r.busiest + s.busiest,
 			once:    r.once + s.once,
 			more:    r.more + s.more,
@@ -58,34 +63,27 @@ func (r result) plus(s result) result {
 // trial is one round of a subject, on its own server.
 type trial struct {
 	result
-	index    int      // in subjects
-	template instance // the parameters that all instances share
-	server   *server
-	group    group
+	server *server
+	group  group
 }
 
 // measure runs one round of the workload on the subjects of a session; see planSessions. No subject
 // is measured before all have started, and none stops before all are measured.
-func measure(ctx context.Context, session []int, w workload) (results []result, err error) {
+func measure(ctx context.Context, session []subject, w workload) (results []result, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
 	var trials []*trial
-	for turn, i := range session {
-		s := subjects[i]
-		in := instance{Store: s.store, Jobs: w.jobs, Period: w.period, Offset: turnOffset(w.period, turn, len(session)), Spread: s.due == dueSpread}
-		if s.due == dueNever {
-			in.Period = 0
-			in.Offset = 0
-		}
-		trials = append(trials, &trial{result: result{subject: s, workload: w, rounds: 1}, index: i, template: in})
+	for turn, s := range session {
+		in := w.instanceOf(s, turnOffset(w.period, turn, len(session)))
+		trials = append(trials, &trial{result: result{subject: s, workload: w, template: in, rounds: 1}})
 	}
 	defer forEach(ctx, trials, func(t *trial, _ context.Context) error {
 		t.stop(err != nil)
 		return nil
 	})
 
-	if err := forEach(ctx, trials, (*trial).launch); err != nil {
+	if err := forEach(ctx, trials, (*trial).start); err != nil {
 		return nil, err
 	}
 	if err := forEach(ctx, trials, (*trial).measure); err != nil {
@@ -114,21 +112,22 @@ func forEach(ctx context.Context, trials []*trial, f func(*trial, context.Contex
 	return errors.Join(errs...)
 }
 
-// launch starts the server and the instances, and waits until the scheduler is ready.
-func (t *trial) launch(ctx context.Context) (err error) {
+// start starts the server and the instances, and waits until the scheduler is ready.
+func (t *trial) start(ctx context.Context) (err error) {
 	if t.server, err = serve(ctx, t.subject.store); err != nil {
 		return err
 	}
 	t.template.Addr = t.server.Addr()
 
-	if t.fill != nil {
-		if err := t.fill(ctx, t.template, t.workload.period); err != nil {
+	// A child process fills the store, so that the build under test sets it up.
+	if t.hasHistory() {
+		if err := t.runTask(ctx, taskFill, t.template, &ready{}); err != nil {
 			return err
 		}
 	}
 
-	t.group, err = launchAll(ctx, t.index, t.template)
-	if err != nil || t.due.isLight() {
+	t.group, err = launchAll(ctx, t.subject, t.template)
+	if err != nil || t.due == dueLight {
 		return err
 	}
 	return t.group.awaitFirstSlot(ctx, t.template)
@@ -145,7 +144,7 @@ func (t *trial) measure(ctx context.Context) (err error) {
 		err = t.measureLight(ctx)
 	}
 
-	if err == nil && t.fill != nil {
+	if err == nil && t.hasUpkeep() {
 		t.store.rows, err = countHistory(ctx, t.server.Addr())
 	}
 	return err
@@ -164,47 +163,74 @@ func (t *trial) slotAfterWarmUp() time.Time {
 func (t *trial) measureTogether(ctx context.Context) error {
 	w := t.workload
 	first := t.slotAfterWarmUp()
+	end := first.Add(time.Duration(w.slots) * w.period)
 
 	load0, cpu0, err := t.group.sampleBefore(ctx, t.server, first)
 	if err != nil {
 		return err
 	}
-	load1, cpu1, err := t.group.sampleBefore(ctx, t.server, first.Add(time.Duration(w.slots)*w.period))
+	load1, cpu1, err := t.group.sampleBefore(ctx, t.server, end)
 	if err != nil {
 		return err
 	}
 
 	t.store = load1.minus(load0)
 	t.instanceCPU = cpu1 - cpu0
-	t.counts, err = t.group.count(w, first)
+	t.counts, err = t.group.count(ctx, t.template, first, end, w.period)
 	return err
 }
 
-// measureLight measures a light workload. Any whole number of periods
-// contains the same runs, so the measurement can begin at any time. Reading the server's counters
-// costs a noticeable share of such a load, so the cost of one reading is subtracted.
+// measureLight measures a light load for whole minutes. Any minute contains about the same number of
+// runs, so the measurement can begin at any time. Reading the server's counters costs a noticeable share
+// of such a load, so the cost of one reading is subtracted.
 func (t *trial) measureLight(ctx context.Context) (err error) {
 	w := t.workload
-	first := time.Now().Add(time.Duration(w.warmSlots) * w.period)
-
-	// The first two readings follow each other directly, so their difference is the cost of one.
-	var loads [3]load
-	for i, at := range []time.Time{first, first, first.Add(time.Duration(w.slots) * w.period)} {
-		sleepUntil(ctx, at)
-		if loads[i], err = t.server.load(ctx); err != nil {
-			return err
-		}
+	sleepUntil(ctx, time.Now().Add(time.Duration(w.warmSlots)*w.period))
+	if err := t.server.resetStatements(ctx); err != nil {
+		return err
 	}
 
-	calibration := loads[0]
-	before, after := loads[1], loads[2]
+	// The first two readings follow each other directly, so their difference is the cost of one.
+	calibration, err := t.readLoad(ctx)
+	if err != nil {
+		return err
+	}
+	first := time.Now()
+	before, err := t.readLoad(ctx)
+	if err != nil {
+		return err
+	}
+
+	end := first.Add(time.Duration(w.slots) * w.period)
+	sleepUntil(ctx, end)
+	after, err := t.readLoad(ctx)
+	if err != nil {
+		return err
+	}
+
 	t.store = after.minus(before)
 	t.readingCost = before.cpu - calibration.cpu
 	t.store.cpu -= t.readingCost
-	if t.due != dueNever {
-		t.counts, err = t.group.count(w, first)
+	if t.statements, err = t.server.topStatements(ctx); err != nil || t.instances == 0 {
+		return err
 	}
+
+	t.counts, err = t.group.count(ctx, t.template, first, end, w.period)
 	return err
+}
+
+// readLoad reads the store's counters. SQLite has no server, so its CPU time is that of the plugin processes.
+func (t *trial) readLoad(ctx context.Context) (l load, err error) {
+	if t.subject.store != "sqlite" {
+		return t.server.load(ctx)
+	}
+
+	var plugins []int
+	for _, p := range t.group {
+		plugins = append(plugins, p.pids[1:]...)
+	}
+	l.cpu, err = readCPU(plugins)
+	return l, err
 }
 
 // stop stops the instances and removes the server.
@@ -222,9 +248,14 @@ func (t *trial) stop(failed bool) {
 type group []*process
 
 // launchAll starts the instances of a subject, and waits until all are ready.
-func launchAll(ctx context.Context, subject int, in instance) (g group, err error) {
-	for in.Index = range subjects[subject].instances {
-		p, err := launch(ctx, childConfig{Subject: subject, Instance: in})
+func launchAll(ctx context.Context, s subject, in instance) (g group, err error) {
+	task := taskRun
+	if s.due == dueLight {
+		task = taskLight
+	}
+
+	for in.Index = range s.instances {
+		p, err := s.launch(ctx, task, in)
 		if err != nil {
 			return g, err
 		}
@@ -246,15 +277,14 @@ func launchAll(ctx context.Context, subject int, in instance) (g group, err erro
 // does not wait for all jobs, because some schedulers lose runs.
 func (g group) awaitFirstSlot(ctx context.Context, in instance) error {
 	for range maxStartupSlots {
-		next := in.slot(0, time.Now().Add(sampleLead)).Add(in.Period)
+		next := in.slot(0, time.Now().Add(sampleLead)).Add(period)
 		sleepUntil(ctx, next.Add(-sampleLead))
 		starts, err := g.starts()
 		if err != nil {
 			return err
 		}
 
-		oneSlot := workload{jobs: in.Jobs, period: in.Period, slots: 1}
-		if c := count(starts, oneSlot, next.Add(-in.Period)); c.lost < in.Jobs/2 {
+		if c := count(starts, in, next.Add(-period), next); c.lost < in.Mix.jobs()/2 {
 			return nil
 		}
 	}
@@ -292,19 +322,19 @@ func (g group) starts() (all []start, err error) {
 	return all, nil
 }
 
-// count summarizes the slots from first on. It waits up to one more period for late starts.
-func (g group) count(w workload, first time.Time) (c counts, err error) {
+// count summarizes the slots from first until just before end. It waits up to timeout for late starts.
+func (g group) count(ctx context.Context, in instance, first, end time.Time, timeout time.Duration) (c counts, err error) {
 	var all []start
-	for end := time.Now().Add(w.period); ; time.Sleep(time.Second) {
+	for deadline := time.Now().Add(timeout); ; time.Sleep(time.Second) {
 		starts, err := g.starts()
 		if err != nil {
 			return c, err
 		}
 
 		all = append(all, starts...)
-		c = count(all, w, first)
-		if c.lost == 0 || time.Now().After(end) {
-			return c, nil
+		c = count(all, in, first, end)
+		if c.lost == 0 || time.Now().After(deadline) {
+			return c, ctx.Err()
 		}
 	}
 }
@@ -336,21 +366,17 @@ func sleepUntil(ctx context.Context, t time.Time) {
 }
 
 // measureIdle starts a child process with idle jobs and returns their cost.
-func measureIdle(ctx context.Context, i, jobs int) (cost waits, err error) {
-	addr := ""
-	if store := idleSubjects[i].store; store != "" {
-		s, err := serve(ctx, store)
+func measureIdle(ctx context.Context, s subject, jobs int) (cost waits, err error) {
+	in := instance{Store: s.store, Mix: mix{{Jobs: jobs}}}
+	if s.store != "" {
+		server, err := serve(ctx, s.store)
 		if err != nil {
 			return cost, err
 		}
-		defer s.close()
-		addr = s.Addr()
+		defer server.close()
+		in.Addr = server.Addr()
 	}
 
-	p, err := launch(ctx, childConfig{Subject: i, Waiting: true, Instance: instance{Store: idleSubjects[i].store, Addr: addr, Jobs: jobs}})
-	if err != nil {
-		return cost, err
-	}
-	defer p.stop()
-	return cost, p.read(&cost)
+	err = s.runTask(ctx, taskIdle, in, &cost)
+	return cost, err
 }

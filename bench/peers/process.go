@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -22,14 +23,14 @@ type process struct {
 	pids   []int
 }
 
-// launch starts this program as a child process.
-func launch(ctx context.Context, config childConfig) (*process, error) {
-	text, err := json.Marshal(config)
+// launch starts a child process of the subject.
+func (s subject) launch(ctx context.Context, task task, in instance) (*process, error) {
+	text, err := json.Marshal(childConfig{Task: task, Scheduler: s.name, Instance: in})
 	if err != nil {
 		return nil, err
 	}
 
-	p := &process{cmd: exec.CommandContext(ctx, "/proc/self/exe"), errors: new(bytes.Buffer)}
+	p := &process{cmd: exec.CommandContext(ctx, cmp.Or(s.program, "/proc/self/exe")), errors: new(bytes.Buffer)}
 	p.cmd.Env = append(os.Environ(), childConfigVariable+"="+string(text))
 	p.cmd.Stderr = p.errors
 	if p.in, err = p.cmd.StdinPipe(); err != nil {
@@ -45,6 +46,21 @@ func launch(ctx context.Context, config childConfig) (*process, error) {
 		return nil, err
 	}
 	return p, nil
+}
+
+// runTask runs a child process of the subject until it has written its only message.
+func (s subject) runTask(ctx context.Context, task task, in instance, message any) error {
+	p, err := s.launch(ctx, task, in)
+	if err != nil {
+		return err
+	}
+
+	err = p.out.Decode(message)
+	p.stop()
+	if err != nil {
+		return fmt.Errorf("task %s: %w\n%s", task, err, p.errors)
+	}
+	return nil
 }
 
 // read decodes the child's next message.

@@ -2,7 +2,7 @@ package main
 
 import (
 	"context"
-	"log/slog"
+	"math"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -10,6 +10,8 @@ import (
 	"github.com/riverqueue/river/riverdriver/riverpgxv5"
 	"github.com/riverqueue/river/rivermigrate"
 	"github.com/robfig/cron/v3"
+
+	"github.com/anarchon-go/anarchon/bench/internal/rig"
 )
 
 // riverJob is a run of a job. Its slot is River's ScheduledAt, which is also right if a slow store has
@@ -26,8 +28,8 @@ func startRiver(ctx context.Context, in *instance) (stop func()) {
 	pool := must(pgxpool.New(ctx, postgresURL(in.Addr)))
 	parser := cron.NewParser(cron.Second | cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow)
 	var jobs []*river.PeriodicJob
-	for i := range in.Jobs {
-		schedule := must(parser.Parse(in.cron(i)))
+	for i := range in.Mix.jobs() {
+		schedule := must(parser.Parse("CRON_TZ=UTC " + in.cron(i)))
 		newRun := func() (river.JobArgs, *river.InsertOpts) {
 			return riverJob{Job: i}, nil
 		}
@@ -36,20 +38,19 @@ func startRiver(ctx context.Context, in *instance) (stop func()) {
 
 	workers := river.NewWorkers()
 	river.AddWorker(workers, river.WorkFunc(func(_ context.Context, j *river.Job[riverJob]) error {
-		in.ran(j.Args.Job, j.ScheduledAt)
-		return nil
+		return in.handle(j.Args.Job, j.ScheduledAt, j.Attempt > 1)
 	}))
 
 	client, err := river.NewClient(riverpgxv5.New(pool), &river.Config{
-		Logger:       slog.New(slog.DiscardHandler),
+		Logger:       quiet,
 		PeriodicJobs: jobs,
 		Queues: map[string]river.QueueConfig{
 			// The other schedulers have no concurrency limit.
-			river.QueueDefault: {MaxWorkers: min(in.Jobs, river.QueueNumWorkersMax)},
+			river.QueueDefault: {MaxWorkers: min(in.Mix.jobs(), river.QueueNumWorkersMax)},
 		},
 		Workers: workers,
 
-		CompletedJobRetentionPeriod: historySize * in.Period, // keep as many runs as anarchon does
+		CompletedJobRetentionPeriod: riverRetention(in),
 	})
 	check(err)
 	check(client.Start(ctx))
@@ -58,6 +59,22 @@ func startRiver(ctx context.Context, in *instance) (stop func()) {
 		client.Stop(context.WithoutCancel(ctx))
 		pool.Close()
 	}
+}
+
+// riverRetention returns how long River must keep its completed jobs to hold as many runs as anarchon does.
+// It returns 0, which selects River's default, if no job is due.
+func riverRetention(in *instance) time.Duration {
+	var runsPerSecond float64
+	for _, set := range in.Mix {
+		if set.Period > 0 {
+			runsPerSecond += float64(set.Jobs) / set.Period.Seconds()
+		}
+	}
+
+	if runsPerSecond == 0 {
+		return 0
+	}
+	return time.Duration(math.Round(float64(in.Mix.jobs()*in.HistorySize)/runsPerSecond)) * time.Second
 }
 
 // migrateRiver creates River's tables.
@@ -70,9 +87,20 @@ func migrateRiver(ctx context.Context, pool *pgxpool.Pool) error {
 	return err
 }
 
-// fillRiver fills River's table with completed jobs.
-func fillRiver(ctx context.Context, in instance, gap time.Duration) error {
-	return fillHistory(ctx, in, gap, `
+// fillRiver fills River's table with the completed jobs of its retention period.
+func fillRiver(ctx context.Context, in instance) error {
+	retention := riverRetention(&in)
+	runsKept := func(h rig.History, job int) int {
+		switch {
+		case retention == 0:
+			return in.HistorySize
+		case in.period(job) == 0:
+			return 0
+		}
+		return int(math.Ceil(float64(retention-time.Since(h.Latest)) / float64(h.Gap)))
+	}
+
+	return fillPostgres(ctx, in, runsKept, `
 INSERT INTO river_job (kind, state, attempt, max_attempts, created_at, scheduled_at, attempted_at, finalized_at, attempted_by, args, metadata)
 SELECT 'job', 'completed', 1, 25, at, at, at, at, '{an-earlier-instance}',
     jsonb_build_object('Job', job), jsonb_build_object('periodic', true, 'river:periodic_job_id', name)

@@ -2,9 +2,13 @@ package main
 
 import (
 	"context"
+	"database/sql"
 	"errors"
+	"os"
+	"path/filepath"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/redis/go-redis/v9"
 
@@ -16,13 +20,27 @@ func postgresURL(addr string) string { return rig.URL("postgres", addr) }
 
 // server is a store under measurement.
 type server struct {
-	*containers.Container
-	kind  string
-	redis *redis.Client
+	*containers.Container // nil for SQLite
+	kind                  string
+	dir                   string // holds the file of SQLite
+	redis                 *redis.Client
+}
+
+// Addr returns the server's address, or the path of SQLite's file.
+func (s *server) Addr() string {
+	if s.kind == "sqlite" {
+		return filepath.Join(s.dir, "jobs.db")
+	}
+	return s.Container.Addr()
 }
 
 // serve starts a fresh server.
 func serve(ctx context.Context, kind string) (*server, error) {
+	if kind == "sqlite" {
+		dir, err := os.MkdirTemp("", "peers")
+		return &server{kind: kind, dir: dir}, err
+	}
+
 	c, err := containers.Start(ctx, rig.Servers[kind])
 	if err != nil {
 		return nil, err
@@ -46,6 +64,9 @@ func serve(ctx context.Context, kind string) (*server, error) {
 }
 
 func (s *server) close() error {
+	if s.kind == "sqlite" {
+		return os.RemoveAll(s.dir)
+	}
 	if s.redis != nil {
 		s.redis.Close()
 	}
@@ -63,7 +84,7 @@ func withPool(ctx context.Context, addr string, f func(*pgxpool.Pool) error) err
 
 // load holds a server's counters since it started.
 type load struct {
-	calls  int64 // Redis commands, including those in scripts, or SQL statements
+	calls  int64 // Redis commands, including those in scripts, or SQL statements; 0 for NATS and SQLite
 	trips  int64 // round trips: socket reads for Redis, statements for PostgreSQL
 	cpu    time.Duration
 	upkeep // PostgreSQL only
@@ -86,6 +107,8 @@ func (s *server) load(ctx context.Context) (l load, err error) {
 		if info, err = s.redis.Info(ctx, "stats", "commandstats").Result(); err == nil {
 			l.calls, l.trips, err = parseCommands(info)
 		}
+	case "mariadb":
+		l.calls, err = countQuestions(ctx, s.Addr())
 	case "postgres":
 		err = withPool(ctx, s.Addr(), func(db *pgxpool.Pool) error {
 			return errors.Join(
@@ -100,6 +123,47 @@ func (s *server) load(ctx context.Context) (l load, err error) {
 
 	l.cpu, err = rig.ContainerCPU(ctx, s.Container)
 	return l, err
+}
+
+// countQuestions returns the number of statements that clients have sent to MariaDB.
+func countQuestions(ctx context.Context, addr string) (n int64, err error) {
+	db, err := sql.Open("mysql", rig.URL("mariadb", addr)) // mysqlstore has registered the driver
+	if err != nil {
+		return 0, err
+	}
+	defer db.Close()
+
+	err = db.QueryRowContext(ctx, "SHOW GLOBAL STATUS LIKE 'Questions'").Scan(new(string), &n)
+	return n, err
+}
+
+// resetStatements clears PostgreSQL's statistics of statements. It does nothing on other stores.
+func (s *server) resetStatements(ctx context.Context) error {
+	if s.kind != "postgres" {
+		return nil
+	}
+	return withPool(ctx, s.Addr(), func(db *pgxpool.Pool) error {
+		_, err := db.Exec(ctx, "SELECT pg_stat_statements_reset()")
+		return err
+	})
+}
+
+const selectTopStatements = `
+SELECT ARRAY[calls::text, round(total_exec_time) || ' ms', rows::text, left(regexp_replace(query, '(--[^\n]*|[\s|])+', ' ', 'g'), 120)]
+FROM pg_stat_statements WHERE query !~ 'pg_stat_' ORDER BY total_exec_time DESC LIMIT 10`
+
+// topStatements returns the rows of statementsHead for the statements that took PostgreSQL the longest
+// since resetStatements. It returns none on other stores.
+func (s *server) topStatements(ctx context.Context) (top [][]string, err error) {
+	if s.kind != "postgres" {
+		return nil, nil
+	}
+	err = withPool(ctx, s.Addr(), func(db *pgxpool.Pool) error {
+		rows, _ := db.Query(ctx, selectTopStatements) // CollectRows returns the error
+		top, err = pgx.CollectRows(rows, pgx.RowTo[[]string])
+		return err
+	})
+	return top, err
 }
 
 // parseCommands extracts the numbers of commands (including those in scripts) and socket reads from

@@ -72,8 +72,8 @@ func (t *trial) measureSlowdown(ctx context.Context) error {
 // countRecovery summarizes the starts of w.slots slots, beginning with first.
 func countRecovery(starts []start, w workload, first time.Time) recovery {
 	countSlots := func(from, to int) counts {
-		part := workload{jobs: w.jobs, period: period, slots: to - from}
-		return count(starts, part, first.Add(time.Duration(from)*period))
+		in := instance{Mix: mix{{Jobs: w.jobs, Period: period}}}
+		return count(starts, in, first.Add(time.Duration(from)*period), first.Add(time.Duration(to)*period))
 	}
 
 	started := make([]int, w.slots)

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"github.com/anarchon-go/anarchon/bench/internal/rig"
@@ -10,16 +12,11 @@ import (
 type pattern string
 
 const (
-	dueTogether     pattern = ""
-	dueMinutely     pattern = "minutely"       // together, once a minute
-	dueMinutelyLong pattern = "minutely, long" // the same, with handlers of different lengths; see subject.workOf
-	dueSpread       pattern = "spread"         // evenly over the period
-	dueNever        pattern = "none due"
-	dueInSlowdown   pattern = "slowdown" // together, on a server that is slow for a while; see measureSlowdown
+	dueTogether   pattern = ""         // together, once per period
+	dueInSlowdown pattern = "slowdown" // the same, on a server that is slow for a while; see measureSlowdown
+	dueLight      pattern = "light"    // as the subject's lightLoad says; see measureLight
+	dueNever      pattern = "idle"     // not at all, in a single process; see measureIdle
 )
-
-// isLight reports whether a few dozen jobs run at most once a minute.
-func (p pattern) isLight() bool { return p != dueTogether && p != dueInSlowdown }
 
 // period is the time between the slots of jobs that are due together. Every scheduler must support
 // it, so it is a whole number of seconds that divides a minute.
@@ -27,10 +24,11 @@ const period = 4 * time.Second
 
 // workload is the load that a subject must handle.
 type workload struct {
-	jobs      int
-	period    time.Duration
-	slots     int // that are measured
-	warmSlots int // that run before the measured ones, once the scheduler has started
+	jobs        int // with dueLight, the number in each set; 0 leaves the sets as they are
+	period      time.Duration
+	historySize int // 0 means the default for the store
+	slots       int // that are measured
+	warmSlots   int // that run before the measured ones, once the scheduler has started
 
 	cores, slowCores float64 // the server's CPU quota outside and during a slowdown; only for dueInSlowdown
 }
@@ -43,10 +41,10 @@ func workloadOf(s subject) workload {
 	case s.due == dueInSlowdown:
 		slots := firstSlotAfter + perMinute
 		return workload{jobs: 1000, period: period, slots: slots, warmSlots: rig.WarmSlots, cores: 0.35, slowCores: 0.05}
+	case s.due == dueLight:
+		return workload{period: time.Minute, slots: 3, warmSlots: 1}
 	case s.store != "postgres":
 		return workload{jobs: 1000, period: period, slots: 4}
-	case s.due.isLight():
-		return workload{jobs: 50, period: time.Minute, slots: 3, warmSlots: 1}
 	case s.instances == manyInstances:
 		return workload{jobs: 1000, period: period, slots: 2 * perMinute, warmSlots: rig.WarmSlots}
 	}
@@ -54,19 +52,38 @@ func workloadOf(s subject) workload {
 	return workload{jobs: 1000, period: period, slots: 7 * perMinute, warmSlots: rig.WarmSlots}
 }
 
-// planSessions divides the wanted subjects into sessions, and returns their indexes in subjects. The
+// instanceOf returns the parameters that all instances of s share, except for the store's address.
+func (w workload) instanceOf(s subject, offset time.Duration) instance {
+	in := instance{Store: s.store, Offset: offset, HistorySize: cmp.Or(w.historySize, defaultHistorySize)}
+	if s.store == "nats" {
+		in.HistorySize = cmp.Or(w.historySize, natsHistorySize)
+	}
+
+	if s.due != dueLight {
+		in.Mix = mix{{Jobs: w.jobs, Period: w.period, Shortest: s.work, Longest: s.work}}
+		return in
+	}
+
+	in.Mix = slices.Clone(s.light.mix)
+	for i, set := range in.Mix {
+		in.Mix[i].Jobs = cmp.Or(w.jobs, set.Jobs)
+	}
+	return in
+}
+
+// planSessions divides the subjects that run jobs into sessions, and returns their indexes. The
 // subjects of a session are measured concurrently, so that a change in the machine's speed affects
-// all of them. Only subjects on PostgreSQL share a session, and only if they have the same workload.
+// all of them. All light loads share a session, and so do other subjects on PostgreSQL with the same workload.
 // A slowdown is measured alone, because a fleet that does not recover would take the other's CPU time.
-func planSessions(wanted func(subject) bool) (sessions [][]int) {
+func planSessions(subjects []subject) (sessions [][]int) {
 	sessionOf := map[workload]int{}
 	for i, s := range subjects {
-		if !wanted(s) {
+		if s.due == dueNever {
 			continue
 		}
 
 		session, ok := sessionOf[workloadOf(s)]
-		runsAlone := s.store != "postgres" || s.due == dueInSlowdown
+		runsAlone := s.due == dueInSlowdown || s.due == dueTogether && s.store != "postgres"
 		if !ok || runsAlone {
 			session = len(sessions)
 			sessions = append(sessions, nil)
