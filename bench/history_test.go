@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/anarchon-go/anarchon/bench/internal/rig"
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
@@ -46,7 +47,7 @@ func storeRuns(t *testing.T, client store.Store, jobs, runs int) {
 
 // storeRun claims a past slot and finishes its run.
 func storeRun(ctx context.Context, s store.Store, job string, slot time.Time) error {
-	claim := pastClaim(job, slot, shortHistory)
+	claim := rig.PastClaim(job, slot, shortHistory)
 	grant, err := s.Claim(ctx, claim)
 	if err != nil {
 		return err
@@ -57,21 +58,4 @@ func storeRun(ctx context.Context, s store.Store, job string, slot time.Time) er
 
 	_, err = s.Finish(ctx, store.FinishRequest{Job: job, Slot: claim.Slot, ID: claim.ID, Token: grant.Token, Outcome: store.OutcomeSuccess})
 	return err
-}
-
-// pastClaim returns a claim for a slot of the last day.
-func pastClaim(job string, slot time.Time, historySize int) store.ClaimRequest {
-	return store.ClaimRequest{
-		Job:         job,
-		Slot:        slot.UnixMilli(),
-		ID:          store.NewClaimID(),
-		Instance:    "instance 0",
-		Reason:      store.ReasonScheduled,
-		Lease:       time.Minute,
-		MaxEarly:    time.Second,
-		MaxLate:     24 * time.Hour,
-		Overlap:     store.OverlapSkip,
-		MaxAttempts: 3,
-		HistorySize: historySize,
-	}
 }

@@ -1,10 +1,6 @@
 package bench
 
 import (
-	"context"
-	"fmt"
-	"slices"
-	"sync"
 	"testing"
 	"time"
 
@@ -12,8 +8,8 @@ import (
 	"github.com/riverqueue/river/riverdriver/riverpgxv5"
 	"github.com/riverqueue/river/rivermigrate"
 
+	"github.com/anarchon-go/anarchon/bench/internal/rig"
 	"github.com/anarchon-go/anarchon/bench/slowinstance/workload"
-	"github.com/anarchon-go/anarchon/core/store"
 )
 
 // fillHistories gives each job a full history, as in production. It leaves PostgreSQL vacuumed and analyzed,
@@ -47,52 +43,13 @@ func (s *slowServer) fillAnarchon(t *testing.T) {
 	client := server{plugin: pluginConfig{Name: s.backend, Config: config}}.openInProcess(t)
 	defer client.Close()
 
-	names := make([]string, s.jobs)
-	for job := range names {
-		names[job] = workload.Name(job)
-	}
-
 	// The newest slot precedes the instances' first one, whichever second of the minute that has.
-	first := time.Now().Add(-(workload.HistorySize + 1) * time.Minute)
-	var writers sync.WaitGroup
-	for batch := range slices.Chunk(names, batchSize) {
-		writers.Go(func() {
-			for run := range workload.HistorySize {
-				if err := storeBatch(t.Context(), client.Batches(), batch, first.Add(time.Duration(run)*time.Minute)); err != nil {
-					t.Errorf("filling the histories: %v", err)
-					return
-				}
-			}
-		})
+	latest := time.Now().Add(-2 * time.Minute)
+	histories := make([]rig.History, s.jobs)
+	for job := range histories {
+		histories[job] = rig.History{Job: workload.Name(job), Latest: latest, Gap: time.Minute}
 	}
-	writers.Wait()
-	if t.Failed() {
-		t.FailNow()
-	}
-}
-
-// storeBatch claims a slot of each job, and finishes the runs.
-func storeBatch(ctx context.Context, batches store.Batches, jobs []string, slot time.Time) error {
-	claims := make([]store.ClaimRequest, len(jobs))
-	for i, job := range jobs {
-		claims[i] = pastClaim(job, slot, workload.HistorySize)
-	}
-
-	finishes := make([]store.FinishRequest, len(jobs))
-	for i, r := range batches.Claim(ctx, claims) {
-		if r.Err != nil || r.Answer.Verdict != store.VerdictWon {
-			return fmt.Errorf("claim of %s = %+v, want a grant", jobs[i], r)
-		}
-		q := claims[i]
-		finishes[i] = store.FinishRequest{Job: q.Job, Slot: q.Slot, ID: q.ID, Token: r.Answer.Token, Outcome: store.OutcomeSuccess}
-	}
-
-	for i, r := range batches.Finish(ctx, finishes) {
-		if r.Err != nil || !r.Answer.Recorded {
-			return fmt.Errorf("finish of %s = %+v, want it recorded", jobs[i], r)
-		}
-	}
-	return nil
+	check(t, rig.FillHistories(t.Context(), client.Batches(), histories, workload.HistorySize, batchSize))
 }
 
 // insertRiverHistory stores a completed job for each of $1 jobs in each of the last $2 minutes.
