@@ -100,6 +100,23 @@ func TestClaimsOfASlotFormFiveBatches(t *testing.T) {
 	}
 }
 
+func TestNeighbouringSlotsShareBatches(t *testing.T) {
+	const seconds = 60
+
+	random := newRandom(t)
+	seed := random.Uint64()
+	calls := map[int64]bool{}
+	for slot := int64(0); slot < seconds*1000; slot += 1000 {
+		for range 200 {
+			calls[ClaimTime(slot, NoSlot, Jitter(random, seed, slot, testJitter))] = true
+		}
+	}
+
+	if want := 3*seconds + 2; len(calls) != want {
+		t.Errorf("a slot in each of %d seconds takes %d calls, want %d", seconds, len(calls), want)
+	}
+}
+
 // distinctDelays returns the delays, in order, that one instance draws for many jobs of one slot.
 func distinctDelays(random *rand.Rand, jitter time.Duration, jobs int) []time.Duration {
 	seed := random.Uint64()
