@@ -106,7 +106,7 @@ func (p *simProcess) do(a Action) {
 
 func (p *simProcess) startHandler(r *Attempt) {
 	d := p.world.storedRun(p.m.RunInfo(r))
-	h := &simHandler{p: p, r: r, run: d, beganAt: p.world.now, renewedAt: p.checks.sent[r.id]}
+	h := &simHandler{p: p, r: r, run: d, beganAt: p.world.now, beganWall: p.instant().Wall, renewedAt: p.checks.sent[r.id]}
 
 	work := p.world.plan.jobs[p.world.jobNo[d.Job]].work.draw(p.world, &d)
 	if p.world.healed {

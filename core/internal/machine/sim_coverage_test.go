@@ -24,7 +24,7 @@ type simCoverage struct {
 	Unrecorded, Stuck, Backups, ClockJumps, ClockSkews, StoreClockBacks, Paused, StoreErrors, StoreBacks int
 	SkippedLate, SkippedEarly, SkippedOverlap, SkippedSuperseded, SkippedExhausted                       int
 	SkippedCapacity, SkippedUnreachable, SkippedUnknown, SkippedStopped                                  int
-	StartsConfirmedFirst, GrantsGivenBack, Timeouts, Panics                                              int
+	StartsConfirmedFirst, GrantsGivenBack, Timeouts, Panics, FinishesHeld                                int
 
 	// Owed slots.
 	Missed, RenewedAfterOutage, SlotsLeftAlone, OneOffsDelayed, NightsCaughtUp, StartsAfterPause int

@@ -84,6 +84,9 @@ func (p *simPlan) spec(no, version int) *jobspec.Job {
 	return p.specs[no][version]
 }
 
+// batchesFinishes is true for a plugin, and false for a store that a service has wrapped.
+func (p *simPlan) batchesFinishes() bool { return p.seed%5 != 4 }
+
 func (p *simPlan) hasJobsQuery() bool  { return !p.noJobsQuery }
 func (p *simPlan) reportsExpiry() bool { return !p.noJobsQuery }
 func (p *simPlan) hasRecords() bool {

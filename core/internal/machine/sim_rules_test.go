@@ -46,6 +46,7 @@ const (
 	ruleReturned     = "a run is finished only when its handler has returned"
 	ruleStuck        = "a handler that ignores its context is not renewed indefinitely"
 	ruleOutcome      = "a run ends as its handler returned"
+	ruleFinishSent   = "a finish waits only for a fraction of its run, and delays no slot, stop or shutdown"
 	ruleRepeat       = "a finish is repeated until it is recorded, lost or the stop timeout is over"
 	ruleResultKept   = "a live instance keeps an unrecorded result, and sends it before the job's claims"
 	ruleUnproven     = "a recorded attempt is not reported as lost"

@@ -23,6 +23,7 @@ func (m *Machine) Stop(now Instant) {
 	m.stopping = true
 	m.graceEnd = now.Mono.Add(m.Grace)
 	m.supervisedGraceEnd = m.graceEnd // must precede the releases below; see lastSupervisedFinish
+	m.sendHeldFinishes(now)
 
 	for _, name := range m.jobNames() {
 		j := m.jobs[name]
