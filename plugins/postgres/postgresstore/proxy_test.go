@@ -10,14 +10,12 @@ import (
 	"github.com/anarchon-go/anarchon/plugins/internal/testproxy"
 )
 
-// fault is what the proxy does to the next request or response.
+// fault is what the proxy does to the next response.
 type fault int32
 
 const (
 	none           fault = iota
-	swallowAnswer        // the request arrives, the response is lost, and the connection is closed
 	swallowCommit        // the response arrives except for its last message, which confirms the commit
-	swallowRequest       // the request is lost, and the connection is closed
 	swallowAndHang       // the response is lost, and the connection stays open
 )
 
@@ -55,13 +53,9 @@ func (p *proxy) inject(f fault) {
 	p.next.Store(int32(f))
 }
 
-// request inspects data from the client. It would miss a request that is split across packets, but
-// the tests' requests are small.
+// request counts data from the client.
 func (p *proxy) request(b []byte) ([]byte, bool) {
 	p.bytes.Add(int64(len(b)))
-	if p.take(swallowRequest) {
-		return nil, true
-	}
 	if !p.asking.Swap(true) {
 		p.trips.Add(1)
 	}
@@ -75,8 +69,6 @@ func (p *proxy) answer(b []byte) ([]byte, bool) {
 	p.asking.Store(false)
 	p.bytes.Add(int64(len(b)))
 	switch {
-	case p.take(swallowAnswer):
-		return nil, true
 	case bytes.HasSuffix(b, readyForQuery) && p.take(swallowCommit):
 		return b[:len(b)-len(readyForQuery)], true
 	case p.next.Load() == int32(swallowAndHang): // until another fault is injected

@@ -23,15 +23,8 @@ func raceClaim(job string, slot int64) store.ClaimRequest {
 	return q
 }
 
-// Of many instances' claims for one run, single or batched, exactly one is granted, and tokens
-// increase.
-func TestOneWinner(t *testing.T) {
-	set := testSettings(t)
-	oneWinner(t, newAdmin(t, set), func() *postgresBackend { return open(t, set) }, 60)
-}
-
 // oneWinner lets six instances from open race for the slots of one job, and then for one slot of as
-// many jobs.
+// many jobs. Exactly one claim of each run must be granted, and tokens must increase.
 func oneWinner(t *testing.T, a *admin, open func() *postgresBackend, slots int) {
 	var instances []*postgresBackend
 	for range 6 {

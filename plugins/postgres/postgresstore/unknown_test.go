@@ -11,98 +11,92 @@ import (
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 )
 
-// If any part of a claim's response is lost, the outcome is unknown. Repeating the claim with the
-// same id wins exactly once.
-func TestLostAnswer(t *testing.T) {
-	for name, f := range map[string]fault{
-		"answer": swallowAnswer, "commit": swallowCommit, "request": swallowRequest, "hang": swallowAndHang,
-	} {
-		t.Run(name, func(t *testing.T) {
-			set := testSettings(t)
-			direct := open(t, set)
-			through, p := newProxy(t, set)
-			through.poolSize = 1
-			through.heartbeatPoolSize = 1
-			through.callTimeout = 3 * time.Second
-			b := open(t, through)
-			q := claimOf("j", time.Now().UnixMilli())
+// If a call's rows arrive without the confirmation of its commit, the outcome is unknown, and the call
+// can be repeated. The conformance suite drops only whole responses.
+func TestLostConfirmationOfCommit(t *testing.T) {
+	set := testSettings(t)
+	direct := open(t, set)
+	through, p := newProxy(t, set)
+	through.poolSize = 1
+	through.heartbeatPoolSize = 1
+	through.callTimeout = 3 * time.Second
+	b := open(t, through)
+	q := claimOf("j", time.Now().UnixMilli())
 
-			warm := func() {
-				t.Helper()
-				// Prepare the statements first, so that the fault hits the call itself.
-				if _, err := b.Claim(t.Context(), claimOf("warm", q.Slot)); err != nil {
-					testerr.Fatal(t, err)
-				}
-				if _, err := b.Heartbeat(t.Context(), store.HeartbeatRequest{Job: "warm", Slot: q.Slot, Token: 1, Lease: time.Minute}); err != nil {
-					testerr.Fatal(t, err)
-				}
-				mustFinish(t, b, store.FinishRequest{Job: "warm", Slot: q.Slot, Token: 1, Outcome: store.OutcomeFailed}, false)
-			}
+	warm := func() {
+		t.Helper()
+		// Prepare the statements first, so that the fault hits the call itself.
+		if _, err := b.Claim(t.Context(), claimOf("warm", q.Slot)); err != nil {
+			testerr.Fatal(t, err)
+		}
+		if _, err := b.Heartbeat(t.Context(), store.HeartbeatRequest{Job: "warm", Slot: q.Slot, Token: 1, Lease: time.Minute}); err != nil {
+			testerr.Fatal(t, err)
+		}
+		mustFinish(t, b, store.FinishRequest{Job: "warm", Slot: q.Slot, Token: 1, Outcome: store.OutcomeFailed}, false)
+	}
 
-			// Call send with the fault, expect an unknown outcome, and then call again without the fault.
-			loseAndRepeat := func(what string, send func() error, again func() error) {
-				t.Helper()
-				for end := time.Now().Add(time.Minute); ; {
-					begin := time.Now()
-					warm()
-					idle := time.Since(begin)
-					p.inject(f)
-					err := send()
+	// Call send with the fault, expect an unknown outcome, and then call again without the fault.
+	loseAndRepeat := func(what string, send func() error, again func() error) {
+		t.Helper()
+		for end := time.Now().Add(time.Minute); ; {
+			begin := time.Now()
+			warm()
+			idle := time.Since(begin)
+			p.inject(swallowCommit)
+			err := send()
 
-					// The pool pings connections that were idle for a second. After a stall of the
-					// machine the fault may hit that ping, so try again.
-					if !errors.Is(err, store.ErrUnknown) && idle > time.Second/2 && time.Now().Before(end) {
-						p.inject(none)
-						continue
-					}
-					if !errors.Is(err, store.ErrUnknown) {
-						t.Fatalf("%s whose %s was dropped: %v; want ErrUnknown", what, name, err)
-					}
-					break
-				}
-
-				<-p.struck
+			// The pool pings connections that were idle for a second. After a stall of the
+			// machine the fault may hit that ping, so try again.
+			if !errors.Is(err, store.ErrUnknown) && idle > time.Second/2 && time.Now().Before(end) {
 				p.inject(none)
-				if err := again(); err != nil {
-					t.Fatalf("%s again: %v", what, err)
-				}
+				continue
 			}
+			if !errors.Is(err, store.ErrUnknown) {
+				t.Fatalf("%s whose confirmation was dropped: %v; want ErrUnknown", what, err)
+			}
+			break
+		}
 
-			var token store.Token
-			claim := func() error {
-				_, err := b.Claim(t.Context(), q)
-				return err
-			}
-			loseAndRepeat("claim", claim, func() error {
-				token = mustClaim(t, direct, q, store.VerdictWon).Token
-				if again := mustClaim(t, b, q, store.VerdictWon); again.Token != token || again.Attempt != 1 {
-					t.Errorf("got %+v; want token %d", again, token)
-				}
-				return nil
-			})
+		<-p.struck
+		p.inject(none)
+		if err := again(); err != nil {
+			t.Fatalf("%s again: %v", what, err)
+		}
+	}
 
-			beat := func() error {
-				a, err := b.Heartbeat(t.Context(), store.HeartbeatRequest{Job: "j", Slot: q.Slot, Token: token, Lease: time.Minute})
-				if err == nil && !a.Renewed {
-					err = errors.New("lost")
-				}
-				return err
-			}
-			loseAndRepeat("heartbeat", beat, beat)
+	var token store.Token
+	claim := func() error {
+		_, err := b.Claim(t.Context(), q)
+		return err
+	}
+	loseAndRepeat("claim", claim, func() error {
+		token = mustClaim(t, direct, q, store.VerdictWon).Token
+		if again := mustClaim(t, b, q, store.VerdictWon); again.Token != token || again.Attempt != 1 {
+			t.Errorf("got %+v; want token %d", again, token)
+		}
+		return nil
+	})
 
-			finish := func() error {
-				a, err := b.Finish(t.Context(), store.FinishRequest{Job: "j", Slot: q.Slot, Token: token, Outcome: store.OutcomeSuccess})
-				if err == nil && !a.Recorded {
-					err = errors.New("lost")
-				}
-				return err
-			}
-			loseAndRepeat("finish", finish, finish)
+	beat := func() error {
+		a, err := b.Heartbeat(t.Context(), store.HeartbeatRequest{Job: "j", Slot: q.Slot, Token: token, Lease: time.Minute})
+		if err == nil && !a.Renewed {
+			err = errors.New("lost")
+		}
+		return err
+	}
+	loseAndRepeat("heartbeat", beat, beat)
 
-			if h := history(t, direct, "j"); len(h) != 1 || h[0].Status != store.StatusSuccess {
-				t.Errorf("history %+v; want one attempt, a success", h)
-			}
-		})
+	finish := func() error {
+		a, err := b.Finish(t.Context(), store.FinishRequest{Job: "j", Slot: q.Slot, Token: token, Outcome: store.OutcomeSuccess})
+		if err == nil && !a.Recorded {
+			err = errors.New("lost")
+		}
+		return err
+	}
+	loseAndRepeat("finish", finish, finish)
+
+	if h := history(t, direct, "j"); len(h) != 1 || h[0].Status != store.StatusSuccess {
+		t.Errorf("history %+v; want one attempt, a success", h)
 	}
 }
 

@@ -13,31 +13,27 @@ import (
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 )
 
-// The ways in which a reply can be lost.
-var lostWays = []struct {
-	name  string
-	fault proxyFault
-}{{"swallowed", dropReplies}, {"cut", closeConnection}}
-
-// A claim whose reply is lost is executed once and reported as unknown. A retry with the same ID
-// wins the same attempt and token.
+// A claim whose reply does not arrive within callTimeout is executed once and reported as unknown. A
+// retry with the same ID wins the same attempt and token. The conformance suite cancels such a call
+// before the timeout.
 func TestLostAnswers(t *testing.T) {
 	for _, strategy := range strategies {
-		for _, way := range lostWays {
-			t.Run(strategy+"/"+way.name, func(t *testing.T) {
-				t.Parallel()
-				srv := startServer(t)
-				p := newProxy(t, srv.addr())
-				loseAnswers(t, srv, p, way.fault, options{"addrs": p.Addr(), "strategy": strategy})
-			})
-		}
+		t.Run(strategy, func(t *testing.T) {
+			t.Parallel()
+			srv := startServer(t)
+			p := newProxy(t, srv.addr())
+			loseAnswers(t, srv, p, dropReplies, options{"addrs": p.Addr(), "strategy": strategy})
+		})
 	}
 }
 
 // Like TestLostAnswers, for a Cluster, where the driver could use its redirect limit to resend the
 // claim.
 func TestLostAnswersOfACluster(t *testing.T) {
-	for _, way := range lostWays {
+	for _, way := range []struct {
+		name  string
+		fault proxyFault
+	}{{"swallowed", dropReplies}, {"cut", closeConnection}} {
 		t.Run(way.name, func(t *testing.T) {
 			srv := startServer(t, "--cluster-enabled", "yes")
 			p := newProxy(t, srv.addr())

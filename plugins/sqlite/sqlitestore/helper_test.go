@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 	"github.com/anarchon-go/anarchon/plugins/sqlite/internal/driver"
@@ -131,4 +132,45 @@ func fileSize(t testing.TB, path string) int64 {
 		t.Fatal(err)
 	}
 	return info.Size()
+}
+
+// raceClaim returns a claim of the named instance that can lose only to another claim.
+func raceClaim(job string, slot int64, name string) store.ClaimRequest {
+	q := claimOf(job, slot)
+	q.Instance = name
+	q.Overlap = store.OverlapAllow
+	q.MaxLate = store.MaxBound
+	q.MaxEarly = store.MaxBound
+	return q
+}
+
+// checkFile checks that redundantly stored values are consistent.
+func checkFile(t testing.TB, db *sql.DB) {
+	t.Helper()
+	if s := query[string](t, db, "PRAGMA integrity_check"); s != "ok" {
+		t.Errorf("integrity check: %s", s)
+	}
+
+	rows := map[string]string{
+		"jobs that miscount their ended runs": `
+			SELECT count(*) FROM anarchon_job j WHERE ended <> (
+				SELECT count(DISTINCT slot) FROM anarchon_attempt a WHERE a.job = j.id AND NOT EXISTS (
+					SELECT 1 FROM anarchon_attempt u WHERE u.job = a.job AND u.slot = a.slot AND u.unfinished = 1))`,
+		"jobs with an attempt newer than the newest": `
+			SELECT count(*) FROM anarchon_job j WHERE newest < (SELECT max(slot) FROM anarchon_attempt a WHERE a.job = j.id)`,
+		"jobs with a greater token than the last": `
+			SELECT count(*) FROM anarchon_job j WHERE last_token < (SELECT max(token) FROM anarchon_attempt a WHERE a.job = j.id)`,
+		"unfinished attempts that are not their run's last": `
+			SELECT count(*) FROM anarchon_attempt a WHERE unfinished = 1 AND EXISTS (
+				SELECT 1 FROM anarchon_attempt l WHERE l.job = a.job AND l.slot = a.slot AND l.attempt > a.attempt)`,
+		"attempts that end in no way": `
+			SELECT count(*) FROM anarchon_attempt WHERE (status = 'running') <> (ended_at = 0)`,
+		"attempts without a job": `
+			SELECT count(*) FROM anarchon_attempt WHERE job NOT IN (SELECT id FROM anarchon_job)`,
+	}
+	for what, text := range rows {
+		if n := query[int](t, db, text); n != 0 {
+			t.Errorf("found %d %s, want none", n, what)
+		}
+	}
 }

@@ -1,8 +1,10 @@
 package sqlitestore
 
 import (
+	"context"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"os/exec"
 	"testing"
@@ -11,6 +13,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/anarchon-go/anarchon/internal/testkit/proc"
+	"github.com/anarchon-go/anarchon/storekit"
 )
 
 // roleEnv is the environment variable that makes the test binary run one of roles as a child
@@ -28,11 +31,22 @@ type part struct {
 	slot int64  // the first slot, close to the current time
 }
 
-var roles = map[string]role{
-	"open":  openRole,
-	"slots": slotsRole,
-	"batch": batchRole,
-	"load":  loadRole,
+var roles = map[string]role{"open": openRole}
+
+// openAs opens the file in a child.
+func openAs(path string) (*sqliteBackend, error) {
+	b := newBackend(storekit.Env{Logger: slog.New(slog.DiscardHandler)})
+	return b, b.open(context.Background(), settings{path: path, namespace: defaultNamespace, busy: time.Minute})
+}
+
+func openRole(child part, ready func()) error {
+	ready()
+	b, err := openAs(child.path)
+	if err != nil {
+		return err
+	}
+	fmt.Println("open")
+	return b.Close(context.Background())
 }
 
 func TestMain(m *testing.M) {
