@@ -14,11 +14,6 @@ updates:
       - /examples/mybackend
       - /examples/telemetry
       - /status/browsertest
-    ignore: # go.mod gives the reason
-      - dependency-name: github.com/nats-io/nkeys
-        versions: [">= 1.0.0"]
-      - dependency-name: github.com/nats-io/jwt/v2
-        versions: [">= 2.10.0"]
     schedule:
       interval: weekly
     groups:
@@ -33,6 +28,10 @@ updates:
     directory: /tools/pinned
     allow:
       - dependency-type: all
+    ignore: # the NATS server decides these, because it may not compile with newer ones
+      - dependency-name: github.com/antithesishq/antithesis-sdk-go
+      - dependency-name: github.com/nats-io/nkeys
+      - dependency-name: github.com/nats-io/jwt/v2
     schedule:
       interval: weekly
     groups:

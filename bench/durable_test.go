@@ -40,7 +40,7 @@ func TestSlowDiskNATS(t *testing.T) {
 	}
 
 	program := filepath.Join(t.TempDir(), "nats-server")
-	build := exec.Command("go", "-C", "..", "build", "-o", program, "github.com/nats-io/nats-server/v2")
+	build := exec.Command("go", "-C", "../tools/pinned", "build", "-o", program, "github.com/nats-io/nats-server/v2")
 	if output, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build the NATS server: %v\n%s", err, output)
 	}

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -16,7 +15,7 @@ import (
 // TestAdvice passes an advised command through a shell, as it appears in a log. The tests lack the
 // program nats, so the test applies the arguments itself.
 func TestAdvice(t *testing.T) {
-	url := ownServer(t, &server.Options{JetStream: true, JetStreamDomain: "hub"}).ClientURL()
+	url := ownServer(t, "jetstream: {domain: hub}").url
 	o := options(t)
 	o["url"] = url
 	o["domain"] = "hub"

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -19,10 +18,10 @@ import (
 func TestFullRecordCanFinish(t *testing.T) {
 	for setting, maxPayload := range map[string]int32{"max_payload": minMessageSize, "max_msg_size": 1 << 20} {
 		t.Run(setting, func(t *testing.T) {
-			s := ownServer(t, &server.Options{JetStream: true, StoreDir: t.TempDir(), MaxPayload: maxPayload})
-			b := openAny(t, withLease(map[string]any{"url": s.ClientURL(), "namespace": "full", "callTimeout": "30s"}))
+			s := ownServer(t, fmt.Sprint("jetstream: enabled, max_payload: ", maxPayload))
+			b := openAny(t, withLease(map[string]any{"url": s.url, "namespace": "full", "callTimeout": "30s"}))
 			if setting == "max_msg_size" {
-				editStream(t, admin(t, s.ClientURL()), "anarchon_full_lease", func(c *jetstream.StreamConfig) { c.MaxMsgSize = minMessageSize })
+				editStream(t, admin(t, s.url), "anarchon_full_lease", func(c *jetstream.StreamConfig) { c.MaxMsgSize = minMessageSize })
 			}
 
 			q := dueClaim("j", "a")

@@ -6,8 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nats-io/nats-server/v2/server"
-
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 )
 
@@ -35,8 +33,11 @@ func openCells(t *testing.T, o map[string]any) *cells {
 // TestLargeReadDoesNotOverflowQueue checks that reading many records does not overflow the server's
 // request queue, which would drop the requests of all clients.
 func TestLargeReadDoesNotOverflowQueue(t *testing.T) {
-	s := ownServer(t, &server.Options{JetStream: true, JetStreamRequestQueueLimit: maxInFlightReads + 100})
-	c := openCells(t, withLease(map[string]any{"url": s.ClientURL(), "callTimeout": "1s"}))
+	s := ownServer(t, fmt.Sprintf("jetstream: {request_queue_limit: %d}", maxInFlightReads+100))
+	c := openCells(t, withLease(map[string]any{"url": s.url, "callTimeout": "1s"}))
+	c.apiOnly.Store(true) // a direct read bypasses the queue
+	c.direct.Store(false)
+
 	keys := make([]string, 20*maxInFlightReads)
 	for i := range keys {
 		keys[i] = fmt.Sprint("run.default.a.", i)

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -27,8 +26,8 @@ func TestWriteWaitsOnlyForResponsiveStandaloneServer(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := ownServer(t, &server.Options{JetStream: true})
-			p := newProxy(t, s.ClientURL())
+			s := ownServer(t, "jetstream: enabled")
+			p := newProxy(t, s.url)
 			c := openCells(t, withLease(map[string]any{"url": p.url(), "callTimeout": callTimeout.String()}))
 
 			// A subscriber that never replies stands for the stream's queue.

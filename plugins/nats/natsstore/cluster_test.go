@@ -1,90 +1,78 @@
 package natsstore
 
 import (
-	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
-	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
-	"github.com/anarchon-go/anarchon/internal/testkit/port"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 )
 
-// startCluster starts three embedded servers. Each change function may modify a server's options,
-// and receives the route ports of all three.
-func startCluster(t *testing.T, change ...func(i int, ports [3]int, o *server.Options)) []*server.Server {
+// cluster is the servers of one cluster. Server 0 has the name s0, and so on.
+type cluster []*natsServer
+
+// startCluster starts three servers with JetStream and the given configuration, and waits for a leader.
+func startCluster(t *testing.T, config string) cluster {
 	t.Helper()
-	return startServers(t, clusterOptions(t, change...))
+	c := newCluster(t)
+	for i := range c {
+		c.start(t, i, c.routes(), config)
+	}
+	c.leader(t)
+	return c
 }
 
-// clusterOptions returns the options of the servers of startCluster.
-func clusterOptions(t *testing.T, change ...func(i int, ports [3]int, o *server.Options)) (all []*server.Options) {
-	t.Helper()
-	var ports [3]int
-	var routes []string
-	for i := range ports {
-		ports[i] = port.Reserve(t)
-		routes = append(routes, fmt.Sprint("nats://127.0.0.1:", ports[i]))
+// newCluster returns three servers that have not started.
+func newCluster(t *testing.T) (c cluster) {
+	for range 3 {
+		s := newServer(t, t.TempDir())
+		t.Cleanup(s.stop)
+		c = append(c, s)
 	}
-
-	for i := range ports {
-		o := &server.Options{
-			JetStream: true, ServerName: fmt.Sprint("s", i), StoreDir: t.TempDir(),
-			Cluster: server.ClusterOpts{Name: "c", Host: "127.0.0.1", Port: ports[i]},
-			Routes:  server.RoutesFromStr(strings.Join(routes, ",")),
-		}
-		for _, f := range change {
-			f(i, ports, o)
-		}
-		all = append(all, o)
-	}
-	return all
+	return c
 }
 
-// startServers starts servers of one cluster, and waits until they have a leader.
-func startServers(t *testing.T, options []*server.Options) []*server.Server {
+// start starts server i. The settings go into the block "cluster" of its configuration.
+func (c cluster) start(t *testing.T, i int, settings, config string) {
 	t.Helper()
+	c[i].start(t, fmt.Sprintf("jetstream: enabled, server_name: s%d, cluster: {name: c, listen: %q, %s}\n%s", i, c[i].peerAddr, settings, config))
+}
 
-	// Start the servers concurrently, because none becomes ready without the others.
-	var starting sync.WaitGroup
-	all := make([]*server.Server, len(options))
-	errs := make([]error, len(options))
-	for i, o := range options {
-		starting.Go(func() { all[i], errs[i] = startServer(o) })
+// routes returns the setting that connects a server to all of c.
+func (c cluster) routes() string {
+	var urls []string
+	for _, s := range c {
+		urls = append(urls, strconv.Quote("nats://"+s.peerAddr))
 	}
-	starting.Wait()
+	return "routes: [" + strings.Join(urls, ", ") + "]"
+}
 
-	t.Cleanup(func() {
-		for _, s := range all {
-			if s != nil {
-				s.Shutdown()
-				s.WaitForShutdown()
-			}
+// leader waits until one server leads all others, and returns its index.
+func (c cluster) leader(t *testing.T) (index int) {
+	t.Helper()
+	leadsAll := func(s *natsServer) bool {
+		var jsz struct {
+			Meta jetstream.ClusterInfo `json:"meta_cluster"` // only the leader lists replicas
 		}
-	})
-	if err := errors.Join(errs...); err != nil {
-		t.Fatal(err)
+		s.monitor(t, "jsz", &jsz)
+		followers := slices.DeleteFunc(jsz.Meta.Replicas, func(p *jetstream.PeerInfo) bool { return p.Offline || !p.Current })
+		return len(followers) == len(c)-1
 	}
 
 	await.Within(t, "the cluster has a leader", 30*time.Second, func() bool {
-		for _, s := range all {
-			if s.JetStreamIsLeader() && len(s.JetStreamClusterPeers()) == len(all) {
-				return true
-			}
-		}
-		return false
+		index = slices.IndexFunc(c, leadsAll)
+		return index >= 0
 	})
-	return all
+	return index
 }
 
 // TestCluster checks that every slot has one winner while leaders change and one server shuts down.
@@ -92,9 +80,9 @@ func TestCluster(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long: a cluster of three")
 	}
-	servers := startCluster(t)
-	options := func(s *server.Server) map[string]any {
-		return map[string]any{"url": s.ClientURL(), "replicas": 3, "callTimeout": "5s"}
+	servers := startCluster(t, "")
+	options := func(s *natsServer) map[string]any {
+		return map[string]any{"url": s.url, "replicas": 3, "callTimeout": "5s"}
 	}
 	var backends []*claimOnlyBackend
 	for _, s := range servers {
@@ -150,13 +138,13 @@ func TestCluster(t *testing.T) {
 		refusedWith(t, o, store.ErrNotApplied, "num_replicas is 1 and must be 3 or more")
 
 		for _, stream := range []string{b.settings.layout.claims, b.settings.layout.history} {
-			editStream(t, admin(t, servers[0].ClientURL()), stream, func(c *jetstream.StreamConfig) { c.Replicas = 3 })
+			editStream(t, admin(t, servers[0].url), stream, func(c *jetstream.StreamConfig) { c.Replicas = 3 })
 		}
 		mustClaimWithin(t, open(t, o), claimOf("j", noon), store.VerdictFinished)
 		mustClaimWithin(t, b, claimOf("j", noon+1), store.VerdictWon)
 	})
 
-	nc, err := nats.Connect(servers[0].ClientURL())
+	nc, err := nats.Connect(servers[0].url)
 	if err != nil {
 		testerr.Fatal(t, err)
 	}
@@ -169,7 +157,7 @@ func TestCluster(t *testing.T) {
 		_, _ = nc.Request("$JS.API.STREAM.LEADER.STEPDOWN.anarchon_default_claims", nil, 2*time.Second)
 	}
 	contest.AwaitWins(30, "leaders changed")
-	servers[0].Shutdown() // its clients reconnect to another server
+	servers[0].stop() // its clients reconnect to another server
 	contest.AwaitWins(150, "a server shut down")
 
 	for slot := range contest.End() {

@@ -1,11 +1,9 @@
 package natsstore
 
 import (
-	"crypto/tls"
 	"errors"
+	"fmt"
 	"testing"
-
-	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
@@ -32,7 +30,7 @@ func TestStartWithoutStoreWaitsAtConnectionLimit(t *testing.T) {
 	const config = `jetstream: enabled
 		accounts: {A: {jetstream: enabled, limits: {max_connections: 1}, users: [{user: a, password: p}]}}`
 
-	t.Run("embedded", func(t *testing.T) { startAtConnectionLimit(t, serverWithConfig(t, config).Addr().String()) })
+	t.Run("pinned", func(t *testing.T) { startAtConnectionLimit(t, ownServer(t, config).addr) })
 	t.Run("nats-2.10", func(t *testing.T) {
 		tier.Nightly(t, "repeats the test on an older server")
 		spec := natsContainer("nats-2.10", "-c", "/nats.conf")
@@ -67,16 +65,9 @@ func startAtConnectionLimit(t *testing.T, addr string) {
 
 func TestStartWithoutStoreFailsOnWrongCredentials(t *testing.T) {
 	cert, key := backendtest.SelfSignedFiles(t, t.TempDir(), "server")
-	pair, err := tls.LoadX509KeyPair(cert, key)
-	if err != nil {
-		t.Fatal(err)
-	}
-
 	for _, tlsFirst := range []bool{false, true} {
-		url := asTLS(ownServer(t, &server.Options{
-			Username: "me", Password: "right", TLS: true, TLSTimeout: 5, TLSHandshakeFirst: tlsFirst,
-			TLSConfig: &tls.Config{Certificates: []tls.Certificate{pair}, ClientAuth: tls.RequireAnyClientCert},
-		}).ClientURL())
+		secure := tlsConfig(cert, key, fmt.Sprintf("verify: true, ca_file: %q, handshake_first: %v", cert, tlsFirst))
+		url := asTLS(ownServer(t, secure+"authorization: {user: me, password: right}").url)
 		for name, config := range map[string]map[string]any{
 			"wrong password":        {"password": "wrong", "caFile": cert, "certFile": cert, "keyFile": key},
 			"no client certificate": {"password": "right", "caFile": cert},

@@ -59,11 +59,11 @@ func TestControlPermissions(t *testing.T) {
 		narrow = append(narrow, "anarchon.default."+key, "$JS.API.DIRECT.GET.anarchon_default_lease.anarchon.default."+key)
 	}
 	const grant = "anarchon.default.control.>"
-	s := serverWithConfig(t, fmt.Sprintf("jetstream: enabled, max_payload: 65536, authorization: {users: [{user: admin, password: p}, %s, %s, %s, %s]}",
+	s := ownServer(t, fmt.Sprintf("jetstream: enabled, max_payload: 65536, authorization: {users: [{user: admin, password: p}, %s, %s, %s, %s]}",
 		user("service", leaseWriteSubjects...), user("reader"), user("narrow", narrow...),
 		user("granted", append(slices.Clone(narrow), grant)...)))
 	as := func(user string) map[string]any {
-		return withLease(map[string]any{"url": s.ClientURL(), "user": user, "password": "p", "create": user != "reader", "callTimeout": "30s"})
+		return withLease(map[string]any{"url": s.url, "user": user, "password": "p", "create": user != "reader", "callTimeout": "30s"})
 	}
 
 	openAny(t, as("admin")) // creates the stream

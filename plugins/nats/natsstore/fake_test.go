@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
@@ -48,15 +47,15 @@ func newFake(t *testing.T) (*fake, *claimOnlyBackend) {
 // startFake starts a fake, and returns the options of a backend that talks to it.
 func startFake(t *testing.T, early ...string) (*fake, map[string]any) {
 	t.Helper()
-	s := ownServer(t, &server.Options{})
-	nc, err := nats.Connect(s.ClientURL())
+	s := ownServer(t, "")
+	nc, err := nats.Connect(s.url)
 	if err != nil {
 		testerr.Fatal(t, err)
 	}
 	t.Cleanup(nc.Close)
 
 	f := &fake{t: t, nc: nc, early: early}
-	o := map[string]any{"url": s.ClientURL(), "callTimeout": "10s"}
+	o := map[string]any{"url": s.url, "callTimeout": "10s"}
 	set, err := readSettings(config(t, o))
 	if err != nil {
 		t.Fatal(err)
@@ -177,6 +176,7 @@ func callContext(t *testing.T, silent bool) context.Context {
 // a lookup of the slot then finds: the claim's own record, another's, or none. JetStream's code 10071
 // means that the subject has a message, 10164 that one is being stored, and 10077 that storing failed.
 func TestRefusedClaims(t *testing.T) {
+	t.Parallel()
 	f, b := newFake(t)
 	q := claimOf("j", noon)
 	stranger := claimOf("j", noon)
@@ -279,6 +279,7 @@ func TestRefusedBatch(t *testing.T) {
 }
 
 func TestRefusedFinishes(t *testing.T) {
+	t.Parallel()
 	f, b := newFake(t)
 	q := claimOf("j", noon)
 	running := claimRecord(&q)

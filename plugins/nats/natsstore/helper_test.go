@@ -10,13 +10,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/harness/containers"
-	"github.com/anarchon-go/anarchon/internal/harness/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
@@ -35,26 +33,23 @@ var (
 
 const noon = backendtest.Noon
 
-var serverFlag = flag.String("server", "embedded", "the server that tests share: embedded, an image such as nats-2.10, or a URL")
+var serverFlag = flag.String("server", "pinned", "the server that tests share: pinned, an image such as nats-2.10, or a URL")
 
 // shared is the server that most tests share, each with a namespace of its own.
-var shared = backendtest.Server{Start: func(testing.TB) (string, func() error, error) {
+var shared = backendtest.Server{Start: func(t testing.TB) (string, func() error, error) {
 	switch {
-	case *serverFlag == "embedded":
+	case *serverFlag == "pinned":
 		dir, err := os.MkdirTemp("", "natsstore")
 		if err != nil {
 			return "", nil, err
 		}
-		s, err := startServer(&server.Options{JetStream: true, StoreDir: dir})
-		if err != nil {
-			return "", nil, err
-		}
+		s := newServer(t, dir)
+		s.start(t, "jetstream: enabled")
 		stop := func() error {
-			s.Shutdown()
-			s.WaitForShutdown()
+			s.stop()
 			return os.RemoveAll(dir)
 		}
-		return s.ClientURL(), stop, nil
+		return s.url, stop, nil
 	case strings.Contains(*serverFlag, "://"):
 		return *serverFlag, nil, nil
 	}
@@ -74,45 +69,6 @@ func natsContainer(image string, args ...string) containers.Spec {
 func startContainer(t testing.TB, image string, args ...string) *containers.Container {
 	t.Helper()
 	return containertest.Start(t, natsContainer(image, args...))
-}
-
-// startServer runs a server in this process.
-func startServer(o *server.Options) (*server.Server, error) {
-	o.Host = "127.0.0.1"
-	o.NoLog = true
-	o.NoSigs = true
-	if o.Port == 0 {
-		o.Port = -1
-	}
-
-	s, err := server.NewServer(o)
-	if err != nil {
-		return nil, err
-	}
-
-	s.Start()
-	if !s.ReadyForConnections(10 * time.Second) {
-		s.Shutdown()
-		return nil, fmt.Errorf("the server is not ready within 10 s")
-	}
-	return s, nil
-}
-
-// ownServer starts an embedded server that is stopped when the test ends.
-func ownServer(t testing.TB, o *server.Options) *server.Server {
-	t.Helper()
-	if o.StoreDir == "" {
-		o.StoreDir = t.TempDir()
-	}
-	s, err := startServer(o)
-	if err != nil {
-		inconclusive.Fatalf(t, "the server did not start: %v", err)
-	}
-	t.Cleanup(func() {
-		s.Shutdown()
-		s.WaitForShutdown()
-	})
-	return s
 }
 
 var namespaces atomic.Int64

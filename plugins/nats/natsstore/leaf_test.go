@@ -3,14 +3,10 @@ package natsstore
 import (
 	"context"
 	"fmt"
-	"net"
-	"net/url"
 	"slices"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
@@ -22,30 +18,33 @@ import (
 
 // startLeaf starts a hub with JetStream and returns a leaf node without it. Both have the
 // smallest supported max_payload. The test fails if the leaf node has to reconnect.
-func startLeaf(t *testing.T) *server.Server {
+func startLeaf(t *testing.T) *natsServer {
 	t.Helper()
-	o := &server.Options{JetStream: true, JetStreamDomain: "hub", MaxPayload: minMessageSize, LeafNode: server.LeafNodeOpts{Host: "127.0.0.1", Port: -1}}
-	ownServer(t, o)
+	hub := newServer(t, t.TempDir())
+	t.Cleanup(hub.stop)
+	hub.start(t, fmt.Sprintf("jetstream: {domain: hub}, max_payload: %d, leafnodes: {listen: %q}", minMessageSize, hub.peerAddr))
 
-	link := testproxy.Start(t, net.JoinHostPort("127.0.0.1", fmt.Sprint(o.LeafNode.Port)), nil)
-	leaf := ownServer(t, &server.Options{MaxPayload: minMessageSize, LeafNode: server.LeafNodeOpts{
-		Remotes: []*server.RemoteLeafOpts{{URLs: []*url.URL{{Scheme: "nats-leaf", Host: link.Addr()}}}},
-	}})
-	await.Within(t, "JetStream through the leaf node", 30*time.Second, func() bool {
-		return leaf.GlobalAccount().SubscriptionInterest("$JS.hub.API.INFO")
+	link := testproxy.Start(t, hub.peerAddr, nil)
+	leaf := ownServer(t, fmt.Sprintf("max_payload: %d, leafnodes: {remotes: [{url: %q}]}", minMessageSize, "nats-leaf://"+link.Addr()))
+	conn := admin(t, leaf.url).Conn()
+	await.Success(t, "JetStream through the leaf node", func() error {
+		_, err := conn.Request("$JS.hub.API.INFO", nil, time.Second)
+		return err
 	})
 
 	connections := link.Accepted()
 	t.Cleanup(func() {
-		if link.Accepted() != connections || leaf.NumLeafNodes() != 1 {
+		var leafz struct{ LeafNodes int }
+		leaf.monitor(t, "leafz", &leafz)
+		if link.Accepted() != connections || leafz.LeafNodes != 1 {
 			t.Error("the link of the leaf node was closed")
 		}
 	})
 	return leaf
 }
 
-func leafOptions(s *server.Server, strategy string) map[string]any {
-	return map[string]any{"url": s.ClientURL(), "domain": "hub", "strategy": strategy, "callTimeout": "30s"}
+func leafOptions(s *natsServer, strategy string) map[string]any {
+	return map[string]any{"url": s.url, "domain": "hub", "strategy": strategy, "callTimeout": "30s"}
 }
 
 // TestManyJobsThroughLeafNode lists jobs whose subjects together exceed max_payload. A response of
@@ -149,8 +148,8 @@ func TestScanFindsRewrittenSubjects(t *testing.T) {
 
 // replaceInResponses starts a proxy that rewrites what a server sends. The texts must have the
 // same length, because the protocol announces the size of each message.
-func replaceInResponses(t *testing.T, s *server.Server, from, to string) (url string) {
-	return "nats://" + testproxy.Start(t, s.Addr().String(), func() (_, responses testproxy.Filter) {
+func replaceInResponses(t *testing.T, s *natsServer, from, to string) (url string) {
+	return "nats://" + testproxy.Start(t, s.addr, func() (_, responses testproxy.Filter) {
 		return nil, func(data []byte) ([]byte, bool) {
 			return []byte(strings.ReplaceAll(string(data), from, to)), false
 		}
@@ -162,18 +161,19 @@ func TestVersionIsThatOfTheStreamServer(t *testing.T) {
 	for _, strategy := range strategies {
 		t.Run(strategy, func(t *testing.T) {
 			leaf := startLeaf(t)
+			version := admin(t, leaf.url).Conn().ConnectedServerVersion()
 			rewritten := func(from, to string) map[string]any {
 				o := leafOptions(leaf, strategy)
 				o["url"] = replaceInResponses(t, leaf, from, fmt.Sprintf("%-*s", len(from), to))
 				return o
 			}
 
-			oldLeaf := rewritten(`"version":"`+server.VERSION+`"`, `"version":"`+old+`"`)
-			if d, err := openAny(t, oldLeaf).Describe(t.Context()); err != nil || d.Product != "NATS "+server.VERSION {
+			oldLeaf := rewritten(`"version":"`+version+`"`, `"version":"`+old+`"`)
+			if d, err := openAny(t, oldLeaf).Describe(t.Context()); err != nil || d.Product != "NATS "+version {
 				t.Errorf("behind an old leaf node the product is %q, %v; want the hub's version", d.Product, err)
 			}
 
-			oldHub := rewritten(`"_nats.ver":"`+server.VERSION+`"`, `"_nats.ver":"`+old+`"`)
+			oldHub := rewritten(`"_nats.ver":"`+version+`"`, `"_nats.ver":"`+old+`"`)
 			refusedAnyWith(t, oldHub, store.ErrNotApplied, old, "upgrade")
 
 			unreported := rewritten(`"_nats.ver"`, `"_nats.x"`)

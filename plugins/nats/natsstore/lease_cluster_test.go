@@ -8,39 +8,41 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nats-io/nats-server/v2/server"
-
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
+	"github.com/anarchon-go/anarchon/internal/testkit/port"
 	"github.com/anarchon-go/anarchon/internal/testkit/tier"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
 // routeProxies holds a proxy for each route of a cluster, so that a test can partition the cluster.
-type routeProxies struct {
-	t   *testing.T
-	all [3][3]*proxy // from, to
-}
+type routeProxies [3][3]*proxy // from, to
 
-// install makes server i reach the other servers only through proxies.
-func (routes *routeProxies) install(i int, ports [3]int, o *server.Options) {
-	o.Routes = nil
-	for j, port := range ports {
-		if i != j {
-			routes.all[i][j] = newProxy(routes.t, fmt.Sprint("nats://127.0.0.1:", port))
-			o.Routes = append(o.Routes, server.RoutesFromStr(routes.all[i][j].url())...)
+// startCluster starts a cluster whose servers reach each other only through the proxies.
+func (routes *routeProxies) startCluster(t *testing.T) cluster {
+	c := newCluster(t)
+	for i := range c {
+		var urls []string
+		for j, peer := range c {
+			if i != j {
+				routes[i][j] = newProxy(t, peer.peerAddr)
+				urls = append(urls, routes[i][j].url())
+			}
 		}
-	}
 
-	o.Cluster.NoAdvertise = true        // so that clients use only the servers in their url
-	o.Cluster.Advertise = "127.0.0.1:1" // an unreachable address, so that discovered routes cannot bypass the proxies
+		// With no_advertise, clients use only the servers in their url. The advertised address is
+		// unreachable, so that discovered routes cannot bypass the proxies.
+		c.start(t, i, fmt.Sprintf("routes: [%q, %q], no_advertise: true, advertise: %q", urls[0], urls[1], port.RefusingAddr(t)), "")
+	}
+	c.leader(t)
+	return c
 }
 
 // setPartitioned silently drops all traffic to and from server k. If silent is false, it restores
 // the traffic and makes the routes reconnect.
 func (routes *routeProxies) setPartitioned(k int, silent bool) {
-	for i := range routes.all {
-		for j, p := range routes.all[i] {
+	for i := range routes {
+		for j, p := range routes[i] {
 			if p != nil && (i == k || j == k) {
 				p.dropResponses.Store(silent)
 				p.dropRequests.Store(silent)
@@ -61,11 +63,11 @@ func TestLeaseInACluster(t *testing.T) {
 	}
 	tier.Slow(t, "waits for elections")
 
-	routes := &routeProxies{t: t}
-	servers := startCluster(t, routes.install)
+	var routes routeProxies
+	servers := routes.startCluster(t)
 	var backends []storekit.Backend
 	for _, s := range servers {
-		backends = append(backends, openAny(t, withLease(map[string]any{"url": s.ClientURL(), "replicas": 3, "callTimeout": "1s"})))
+		backends = append(backends, openAny(t, withLease(map[string]any{"url": s.url, "replicas": 3, "callTimeout": "1s"})))
 	}
 
 	var mu sync.Mutex
@@ -128,17 +130,16 @@ func TestLeaseInACluster(t *testing.T) {
 	}
 
 	// leader waits until the stream has a leader, and returns the index of that server.
-	leader := func() int {
-		found := -1
-		await.Within(t, "the stream has a leader", time.Minute, func() bool {
-			for i, s := range servers {
-				if s.Running() && s.JetStreamIsStreamLeader(server.DEFAULT_GLOBAL_ACCOUNT, "anarchon_default_lease") {
-					found = i
-				}
+	js := admin(t, servers[0].url)
+	leader := func() (index int) {
+		awaitSuccess("the stream has a leader", func() error {
+			s, err := js.Stream(t.Context(), "anarchon_default_lease")
+			if err == nil {
+				_, err = fmt.Sscanf(s.CachedInfo().Cluster.Leader, "s%d", &index)
 			}
-			return found >= 0
+			return err
 		})
-		return found
+		return index
 	}
 
 	// All three servers are connected.
@@ -160,9 +161,9 @@ func TestLeaseInACluster(t *testing.T) {
 	var roamingOptions []map[string]any
 	for _, strategy := range strategies {
 		// The second server is unreachable while the instance connects, which forces it onto the first.
-		other := newProxy(t, servers[majority[0]].ClientURL())
+		other := newProxy(t, servers[majority[0]].url)
 		other.SetUnreachable(true)
-		url := servers[isolated].ClientURL() + "," + other.url()
+		url := servers[isolated].url + "," + other.url()
 		o := map[string]any{"url": url, "strategy": strategy, "namespace": strategy, "replicas": 3, "callTimeout": "1s"}
 		roaming = append(roaming, openAny(t, o))
 		roamingOptions = append(roamingOptions, o)
@@ -209,7 +210,7 @@ func TestLeaseInACluster(t *testing.T) {
 
 	// After the partition has ended, the current leader shuts down.
 	stopped := leader()
-	servers[stopped].Shutdown()
+	servers[stopped].stop()
 	start = time.Now()
 	startClaims("gone", (stopped+1)%3, (stopped+2)%3).Wait()
 	t.Logf("the remaining two servers recovered after %v", time.Since(start).Round(time.Millisecond))

@@ -9,13 +9,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/stores/inspection"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
-	"github.com/anarchon-go/anarchon/internal/testkit/port"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
 	records "github.com/anarchon-go/anarchon/storekit/record"
@@ -189,8 +187,8 @@ func TestLongErrors(t *testing.T) {
 // TestSmallPayload checks that a server whose max_payload is too small for a job's record is
 // refused at startup.
 func TestSmallPayload(t *testing.T) {
-	s := ownServer(t, &server.Options{JetStream: true, StoreDir: t.TempDir(), MaxPayload: 4096})
-	refusedAnyWith(t, withLease(map[string]any{"url": s.ClientURL()}), store.ErrNotApplied, "max_payload is 4096")
+	s := ownServer(t, "jetstream: enabled, max_payload: 4096")
+	refusedAnyWith(t, withLease(map[string]any{"url": s.url}), store.ErrNotApplied, "max_payload is 4096")
 }
 
 // TestCheckLeaseServer checks which server versions the lease strategy refuses.
@@ -221,12 +219,12 @@ var (
 
 func TestLeasePermissions(t *testing.T) {
 	list := func(subjects ...string) string { return `"` + strings.Join(subjects, `", "`) + `"` }
-	s := serverWithConfig(t, fmt.Sprintf(`jetstream: enabled, authorization: {users: [
+	s := ownServer(t, fmt.Sprintf(`jetstream: enabled, authorization: {users: [
 		{user: makes, password: p}, {user: looks, password: p, permissions: {publish: [%s], subscribe: "_INBOX.>"}},
 		{user: runs, password: p, permissions: {publish: [%s], subscribe: "_INBOX.>"}}]}`,
 		list(leaseReadSubjects...), list(append(leaseWriteSubjects, leaseReadSubjects...)...)))
 	as := func(user string) map[string]any {
-		return withLease(map[string]any{"url": s.ClientURL(), "user": user, "password": "p"})
+		return withLease(map[string]any{"url": s.url, "user": user, "password": "p"})
 	}
 	openAny(t, as("makes"))
 	b := openAny(t, as("runs"))
@@ -256,10 +254,10 @@ func TestLeasePermissions(t *testing.T) {
 // TestDirectReads checks that an unreplicated stream is read directly if the user has the
 // permission, and that direct reads stop when the stream disallows them.
 func TestDirectReads(t *testing.T) {
-	s := serverWithConfig(t, `jetstream: enabled, authorization: {users: [{user: may, password: p},
+	s := ownServer(t, `jetstream: enabled, authorization: {users: [{user: may, password: p},
 		{user: not, password: p, permissions: {publish: {deny: "$JS.API.DIRECT.>"}}}]}`)
 	cellsAs := func(user string) *cells {
-		cfg := config(t, withLease(map[string]any{"url": s.ClientURL(), "user": user, "password": "p"}))
+		cfg := config(t, withLease(map[string]any{"url": s.url, "user": user, "password": "p"}))
 		set, err := readSettings(cfg)
 		if err != nil {
 			t.Fatal(err)
@@ -308,7 +306,7 @@ func TestDirectReads(t *testing.T) {
 	wantRecord(permitted)
 	wantRecord(denied)
 
-	js := admin(t, strings.Replace(s.ClientURL(), "://", "://may:p@", 1))
+	js := admin(t, strings.Replace(s.url, "://", "://may:p@", 1))
 	stream, err := js.Stream(t.Context(), permitted.stream)
 	if err != nil {
 		testerr.Fatal(t, err)
@@ -328,9 +326,9 @@ func TestDirectReads(t *testing.T) {
 
 // TestMirror checks that runs keep succeeding when a lagging mirror serves direct reads.
 func TestMirror(t *testing.T) {
-	s := ownServer(t, &server.Options{JetStream: true, StoreDir: t.TempDir()})
-	b := openAny(t, withLease(map[string]any{"url": s.ClientURL()}))
-	js := admin(t, s.ClientURL())
+	s := ownServer(t, "jetstream: enabled")
+	b := openAny(t, withLease(map[string]any{"url": s.url}))
+	js := admin(t, s.url)
 	_, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "copy", Mirror: &jetstream.StreamSource{Name: "anarchon_default_lease"}})
 	if err != nil {
 		testerr.Fatal(t, err)
@@ -358,21 +356,18 @@ func TestMirror(t *testing.T) {
 
 // TestLeaseOutlivesItsServer checks that a lease survives a server restart.
 func TestLeaseOutlivesItsServer(t *testing.T) {
-	dir := t.TempDir()
-	at := port.Reserve(t)
-	s := ownServer(t, &server.Options{JetStream: true, StoreDir: dir, Port: at})
-	o := withLease(map[string]any{"url": s.ClientURL()})
+	s := ownServer(t, "jetstream: enabled")
+	o := withLease(map[string]any{"url": s.url})
 	b := openAny(t, o)
 	q := dueClaim("j", "a")
 	won := mustClaimAny(t, b, q, store.VerdictWon)
 
-	s.Shutdown()
-	s.WaitForShutdown()
+	s.stop()
 	if _, err := b.Claim(t.Context(), dueClaim("k", "a")); !errors.Is(err, store.ErrNotApplied) {
 		t.Errorf("without a server: %v; want not applied", err)
 	}
 
-	ownServer(t, &server.Options{JetStream: true, StoreDir: dir, Port: at})
+	s.start(t, "jetstream: enabled")
 	await.Within(t, "the connection is back", 20*time.Second, func() bool {
 		r, err := b.Heartbeat(t.Context(), store.HeartbeatRequest{Job: "j", Slot: q.Slot, Token: won.Token, Lease: time.Minute})
 		if err == nil && !r.Renewed {

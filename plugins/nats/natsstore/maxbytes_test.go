@@ -18,10 +18,10 @@ import (
 // limitedAccount returns the URL of an account that requires a size limit of at most 4 MiB,
 // and has 6 MiB in all.
 func limitedAccount(t *testing.T) string {
-	s := serverWithConfig(t, `
+	s := ownServer(t, `
 		jetstream: enabled
 		accounts: {A: {jetstream: {max_bytes_required: true, disk_max_stream_bytes: 4194304, max_file: 6291456}, users: [{user: a, password: p}]}}`)
-	return strings.Replace(s.ClientURL(), "://", "://a:p@", 1)
+	return strings.Replace(s.url, "://", "://a:p@", 1)
 }
 
 // Inspecting an empty account predicts whether a service can start on it.

@@ -4,10 +4,8 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/anarchon-go/anarchon/internal/harness/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 )
 
@@ -16,16 +14,9 @@ import (
 // duplicate's response does not identify the winner. If this test fails, the server has improved
 // and doc.go needs an update.
 func TestWhyNotMessageIDs(t *testing.T) {
-	dir := t.TempDir()
-	start := func() (*server.Server, jetstream.JetStream) {
-		s, err := startServer(&server.Options{JetStream: true, StoreDir: dir})
-		if err != nil {
-			inconclusive.Fatalf(t, "the server did not start: %v", err)
-		}
-		return s, admin(t, s.ClientURL())
-	}
+	s := ownServer(t, "jetstream: enabled")
+	js := admin(t, s.url)
 
-	s, js := start()
 	// Limit the message count, as a single stream for both claims and history would have to.
 	if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "ids", Subjects: []string{"ids"}, MaxMsgs: 3}); err != nil {
 		testerr.Fatal(t, err)
@@ -66,13 +57,9 @@ func TestWhyNotMessageIDs(t *testing.T) {
 		t.Error("the winning message still exists; want it removed by the limit")
 	}
 
-	s.Shutdown()
-	s.WaitForShutdown()
-	s, js = start()
-	defer func() {
-		s.Shutdown()
-		s.WaitForShutdown()
-	}()
+	s.stop()
+	s.start(t, "jetstream: enabled")
+	js = admin(t, s.url)
 
 	if !byID(js, 0, "b") {
 		t.Error("by message id the slot is still taken after a restart")

@@ -63,9 +63,9 @@ func TestPruneLeavesNoMessage(t *testing.T) {
 
 func TestPruneNamesMissingPermission(t *testing.T) {
 	allowed := strings.Join(append([]string{"anarchon.default.>"}, leaseReadSubjects...), `", "`)
-	s := serverWithConfig(t, `jetstream: enabled, authorization: {users: [{user: admin, password: p},
+	s := ownServer(t, `jetstream: enabled, authorization: {users: [{user: admin, password: p},
 		{user: limited, password: p, permissions: {publish: ["`+allowed+`"], subscribe: "_INBOX.>"}}]}`)
-	o := withLease(map[string]any{"url": s.ClientURL(), "user": "admin", "password": "p", "callTimeout": "30s"})
+	o := withLease(map[string]any{"url": s.url, "user": "admin", "password": "p", "callTimeout": "30s"})
 	if _, err := store.PutControl(t.Context(), openAny(t, o), putOf("j")); err != nil {
 		testerr.Fatal(t, err)
 	}

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
@@ -78,11 +77,11 @@ var readSubjects = []string{
 // TestReadOnlyUser checks that a read-only user can read, and gets a warning that names the missing
 // permission.
 func TestReadOnlyUser(t *testing.T) {
-	s := serverWithConfig(t, fmt.Sprintf(`jetstream: enabled, authorization: {users: [
+	s := ownServer(t, fmt.Sprintf(`jetstream: enabled, authorization: {users: [
 		{user: all, password: p}, {user: certifies, password: p, permissions: {publish: ["anarchon.>", "$JS.API.STREAM.>"], subscribe: "_INBOX.>"}},
 		{user: looks, password: p, permissions: {publish: ["%s"], subscribe: "_INBOX.>"}}]}`, strings.Join(readSubjects, `", "`)))
 	as := func(user string) map[string]any {
-		return map[string]any{"url": s.ClientURL(), "user": user, "password": "p"}
+		return map[string]any{"url": s.url, "user": user, "password": "p"}
 	}
 	mustClaim(t, open(t, as("all")), claimOf("j", noon), store.VerdictWon)
 	refusedWith(t, as("looks"), store.ErrNotApplied, "may not publish", "anarchon.default.")
@@ -102,7 +101,7 @@ func TestReadOnlyUser(t *testing.T) {
 	o["namespace"] = "default-certify"
 	b := open(t, o)
 	mustClaim(t, b, claimOf("j", noon), store.VerdictWon)
-	js := admin(t, strings.Replace(s.ClientURL(), "//", "//all:p@", 1))
+	js := admin(t, strings.Replace(s.url, "//", "//all:p@", 1))
 	editStream(t, js, b.settings.layout.claims, func(c *jetstream.StreamConfig) { c.MaxAge = 3 * time.Minute })
 	for range 2 { // removing an empty namespace succeeds too
 		if err := newClaims(testEnv(t)).Remove(t.Context(), config(t, o)); err != nil {
@@ -136,15 +135,14 @@ func TestRemoveKeepsOtherStreams(t *testing.T) {
 // TestAccountFillsUp checks the warning about an account whose storage is nearly full.
 func TestAccountFillsUp(t *testing.T) {
 	t.Run("untiered", func(t *testing.T) {
-		s := serverWithConfig(t, `accounts: {A: {jetstream: {max_file: 1000000, max_mem: 0}, users: [{user: u, password: p}]}}, jetstream: enabled`)
-		url := strings.Replace(s.ClientURL(), "//", "//u:p@", 1)
+		s := ownServer(t, `accounts: {A: {jetstream: {max_file: 1000000, max_mem: 0}, users: [{user: u, password: p}]}}, jetstream: enabled`)
+		url := strings.Replace(s.url, "//", "//u:p@", 1)
 		fillAccount(t, map[string]any{"url": url}, admin(t, url))
 	})
 
 	t.Run("tiered", func(t *testing.T) {
-		url, file := serverWithJWT(t, func(l *jwt.OperatorLimits) {
-			l.JetStreamTieredLimits = jwt.JetStreamTieredLimits{"R1": {DiskStorage: 1_000_000, Streams: -1, Consumer: -1}}
-		})
+		const file = "testdata/tiered.creds"
+		url := ownServer(t, "jetstream: enabled\n"+operatorConfig).url
 		fillAccount(t, map[string]any{"url": url, "credsFile": file}, admin(t, url, nats.UserCredentials(file)))
 	})
 }
@@ -188,8 +186,8 @@ func TestAccountUsageOfReplicatedStream(t *testing.T) {
 // TestLeaseInAFullAccount checks that claims fail with an error that names the account's limit, and
 // that existing runs are kept.
 func TestLeaseInAFullAccount(t *testing.T) {
-	s := serverWithConfig(t, `accounts: {A: {jetstream: {max_file: 20000, max_mem: 0}, users: [{user: u, password: p}]}}, jetstream: enabled`)
-	b := openAny(t, withLease(map[string]any{"url": s.ClientURL(), "user": "u", "password": "p", "callTimeout": "10s"}))
+	s := ownServer(t, `accounts: {A: {jetstream: {max_file: 20000, max_mem: 0}, users: [{user: u, password: p}]}}, jetstream: enabled`)
+	b := openAny(t, withLease(map[string]any{"url": s.url, "user": "u", "password": "p", "callTimeout": "10s"}))
 
 	var err error
 	for n := 0; err == nil && n < 1000; n++ {

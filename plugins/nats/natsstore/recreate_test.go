@@ -10,12 +10,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
-	"github.com/anarchon-go/anarchon/internal/testkit/port"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 	"github.com/anarchon-go/anarchon/plugins/internal/testproxy"
 	"github.com/anarchon-go/anarchon/storekit"
@@ -34,9 +32,8 @@ func (w *lossWarnings) Write(line []byte) (int, error) {
 func TestServerRestartsWithoutData(t *testing.T) {
 	for _, strategy := range strategies {
 		t.Run(strategy, func(t *testing.T) {
-			at := port.Reserve(t)
-			s := ownServer(t, &server.Options{JetStream: true, Port: at})
-			o := map[string]any{"url": s.ClientURL(), "strategy": strategy, "callTimeout": "10s"}
+			s := ownServer(t, "jetstream: enabled")
+			o := map[string]any{"url": s.url, "strategy": strategy, "callTimeout": "10s"}
 			var warnings lossWarnings
 			b := New(storekit.Env{Logger: slog.New(slog.NewTextHandler(&warnings, nil))})
 			if err := b.Configure(t.Context(), config(t, o)); err != nil {
@@ -52,9 +49,9 @@ func TestServerRestartsWithoutData(t *testing.T) {
 			}
 			before := mustClaimAny(t, b, dueClaim("j", "a"), store.VerdictWon)
 
-			s.Shutdown()
-			s.WaitForShutdown()
-			s = ownServer(t, &server.Options{JetStream: true, Port: at})
+			s.stop()
+			s.deleteData(t)
+			s.start(t, "jetstream: enabled")
 
 			await.Within(t, "the reader's refusal to create the stream", 30*time.Second, func() bool {
 				err := read()
@@ -63,7 +60,7 @@ func TestServerRestartsWithoutData(t *testing.T) {
 				}
 				return errors.Is(err, errCreateDisabled)
 			})
-			for name := range admin(t, s.ClientURL()).StreamNames(t.Context()).Name() {
+			for name := range admin(t, s.url).StreamNames(t.Context()).Name() {
 				t.Errorf("stream %s was created despite create=false", name)
 			}
 
@@ -94,12 +91,12 @@ func TestUnrelatedServers(t *testing.T) {
 }
 
 func testUnrelatedServers(t *testing.T, strategy string) {
-	servers := []*server.Server{ownServer(t, &server.Options{JetStream: true}), ownServer(t, &server.Options{JetStream: true})}
-	proxies := []*proxy{newProxy(t, servers[0].ClientURL()), newProxy(t, servers[1].ClientURL())}
+	servers := []*natsServer{ownServer(t, "jetstream: enabled"), ownServer(t, "jetstream: enabled")}
+	proxies := []*proxy{newProxy(t, servers[0].url), newProxy(t, servers[1].url)}
 	o := map[string]any{"url": proxies[0].url() + "," + proxies[1].url(), "strategy": strategy, "callTimeout": "10s"}
 	holders := func() (found []int) {
 		for i, s := range servers {
-			for range admin(t, s.ClientURL()).StreamNames(t.Context()).Name() {
+			for range admin(t, s.url).StreamNames(t.Context()).Name() {
 				found = append(found, i)
 			}
 		}
@@ -131,7 +128,7 @@ func testUnrelatedServers(t *testing.T, strategy string) {
 	}
 
 	// If both servers respond and neither has the stream, it is created on only one.
-	js := admin(t, servers[holder].ClientURL())
+	js := admin(t, servers[holder].url)
 	for name := range js.StreamNames(t.Context()).Name() {
 		if err := js.DeleteStream(t.Context(), name); err != nil {
 			testerr.Fatal(t, err)
@@ -146,7 +143,7 @@ func testUnrelatedServers(t *testing.T, strategy string) {
 // TestStartOnUnrelatedServers checks that new instances find the stream, whichever server they
 // connect to first.
 func TestStartOnUnrelatedServers(t *testing.T) {
-	url := ownServer(t, &server.Options{JetStream: true}).ClientURL() + "," + ownServer(t, &server.Options{JetStream: true}).ClientURL()
+	url := ownServer(t, "jetstream: enabled").url + "," + ownServer(t, "jetstream: enabled").url
 	for _, strategy := range strategies {
 		o := map[string]any{"url": url, "strategy": strategy, "namespace": strategy, "callTimeout": "10s"}
 		b := openAny(t, o)
@@ -162,10 +159,10 @@ func TestStreamLostWhileMonitored(t *testing.T) {
 	for _, strategy := range strategies {
 		t.Run(strategy, func(t *testing.T) {
 			t.Parallel()
-			s := ownServer(t, &server.Options{JetStream: true})
-			o := map[string]any{"url": s.ClientURL(), "strategy": strategy, "callTimeout": "1s"}
+			s := ownServer(t, "jetstream: enabled")
+			o := map[string]any{"url": s.url, "strategy": strategy, "callTimeout": "1s"}
 			b := openAny(t, o)
-			js := admin(t, s.ClientURL())
+			js := admin(t, s.url)
 			if _, err := js.Conn().Subscribe("anarchon.>", func(*nats.Msg) {}); err != nil {
 				t.Fatal(err)
 			}
@@ -184,8 +181,8 @@ func TestStreamLostWhileMonitored(t *testing.T) {
 // one call may.
 func TestStreamLostOnSlowLink(t *testing.T) {
 	t.Parallel()
-	s := ownServer(t, &server.Options{JetStream: true})
-	slow := testproxy.Start(t, s.Addr().String(), func() (requests, responses testproxy.Filter) {
+	s := ownServer(t, "jetstream: enabled")
+	slow := testproxy.Start(t, s.addr, func() (requests, responses testproxy.Filter) {
 		delay := func(data []byte) ([]byte, bool) {
 			time.Sleep(50 * time.Millisecond)
 			return data, false
@@ -195,7 +192,7 @@ func TestStreamLostOnSlowLink(t *testing.T) {
 	o := map[string]any{"url": "nats://" + slow.Addr(), "callTimeout": "300ms"}
 	b := openAny(t, o)
 
-	js := admin(t, s.ClientURL())
+	js := admin(t, s.url)
 	for _, name := range []string{"anarchon_default_history", "anarchon_default_claims"} {
 		if err := js.DeleteStream(t.Context(), name); err != nil {
 			testerr.Fatal(t, err)

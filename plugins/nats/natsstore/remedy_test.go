@@ -70,7 +70,8 @@ func TestReplicasRemedy(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long: a cluster of three")
 	}
-	url := startCluster(t)[0].ClientURL()
+	t.Parallel()
+	url := startCluster(t, "")[0].url
 	js := admin(t, url)
 
 	for strategy, roles := range map[string][]string{strategyClaims: {roleClaims, roleHistory}, strategyLease: {roleLease}} {

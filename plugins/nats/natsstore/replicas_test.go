@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -80,6 +79,7 @@ func TestDefaultReplicas(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long: a cluster of three")
 	}
+	t.Parallel()
 
 	// This user has only the permissions that the manual lists.
 	var allowed []string
@@ -90,17 +90,9 @@ func TestDefaultReplicas(t *testing.T) {
 	for _, verb := range []string{"INFO", "MSG.GET", "PURGE", "CREATE"} {
 		allowed = append(allowed, "$JS.API.STREAM."+verb+".anarchon_lease_lease")
 	}
-	servers := startCluster(t, func(_ int, _ [3]int, o *server.Options) {
-		o.NoAuthUser = "admin"
-		o.Users = []*server.User{
-			{Username: "admin", Password: "p"},
-			{Username: "restricted", Password: "p", Permissions: &server.Permissions{
-				Publish:   &server.SubjectPermission{Allow: allowed},
-				Subscribe: &server.SubjectPermission{Allow: []string{"_INBOX.>"}},
-			}},
-		}
-	})
-	url := servers[0].ClientURL()
+	servers := startCluster(t, fmt.Sprintf(`no_auth_user: admin, authorization: {users: [{user: admin, password: p},
+		{user: restricted, password: p, permissions: {publish: ["%s"], subscribe: "_INBOX.>"}}]}`, strings.Join(allowed, `", "`)))
+	url := servers[0].url
 
 	for _, strategy := range strategies {
 		t.Run(strategy+"/instances start together", func(t *testing.T) {
@@ -154,10 +146,10 @@ func TestDefaultReplicas(t *testing.T) {
 	})
 
 	t.Run("one server is down", func(t *testing.T) {
-		down := slices.IndexFunc(servers, func(s *server.Server) bool { return !s.JetStreamIsLeader() })
-		servers[down].Shutdown()
+		down := (servers.leader(t) + 1) % 3
+		servers[down].stop()
 		for _, strategy := range strategies {
-			o := defaultOptions(servers[(down+1)%3].ClientURL(), strategy)
+			o := defaultOptions(servers[(down+1)%3].url, strategy)
 			o["namespace"] = freshNamespace()
 			wantReplicas(t, openAny(t, o), 3)
 		}
@@ -168,8 +160,13 @@ func TestDefaultReplicas(t *testing.T) {
 // during a further set-up.
 func TestDefaultReplicasWithTwoServers(t *testing.T) {
 	tier.Nightly(t, "waits for a third server that does not come")
-	options := clusterOptions(t, func(_ int, _ [3]int, o *server.Options) { o.Routes = o.Routes[:2] })
-	url := startServers(t, options[:2])[0].ClientURL()
+	servers := newCluster(t)
+	pair := servers[:2]
+	for i := range pair {
+		pair.start(t, i, pair.routes(), "")
+	}
+	pair.leader(t)
+	url := pair[0].url
 	for _, strategy := range strategies {
 		wantReplicas(t, openAny(t, defaultOptions(url, strategy)), 1)
 	}
@@ -188,7 +185,7 @@ func TestDefaultReplicasWithTwoServers(t *testing.T) {
 		m, err := requests.NextMsg(time.Second)
 		return err == nil && strings.Contains(string(m.Data), "no suitable peers")
 	})
-	ownServer(t, options[2])
+	servers.start(t, 2, pair.routes(), "")
 	opening.Wait()
 	if openErr != nil {
 		testerr.Fatal(t, openErr)
@@ -199,7 +196,7 @@ func TestDefaultReplicasWithTwoServers(t *testing.T) {
 // An instance that has waited for a third server may find that another instance has created the stream.
 // If the stream is lost later, the instance must wait again.
 func TestWaitForThirdServerEndsWhenTheStreamExists(t *testing.T) {
-	b := open(t, map[string]any{"url": ownServer(t, &server.Options{JetStream: true}).ClientURL()})
+	b := open(t, map[string]any{"url": ownServer(t, "jetstream: enabled").url})
 	b.lacksPeersSince = time.Now()
 	if _, err := b.setUp(t.Context()); err != nil {
 		testerr.Fatal(t, err)
@@ -212,41 +209,15 @@ func TestWaitForThirdServerEndsWhenTheStreamExists(t *testing.T) {
 // TestDefaultReplicasWithinLimits checks that an account which has room for only one replica gets one.
 func TestDefaultReplicasWithinLimits(t *testing.T) {
 	tier.Nightly(t, "starts a further cluster")
-	unlimited := server.JetStreamAccountLimits{MaxMemory: -1, MaxStore: -1, MaxStreams: -1, MaxConsumers: -1}
-	small := unlimited
-	small.MaxStore = 2 << 20
-	limits := map[string]map[string]server.JetStreamAccountLimits{
-		"small":  {"": small},
-		"tiered": {"R1": unlimited},
-	}
+	url := startCluster(t, operatorConfig)[0].url
 
-	servers := startCluster(t, func(_ int, _ [3]int, o *server.Options) {
-		for name := range limits {
-			account := server.NewAccount(name)
-			o.Accounts = append(o.Accounts, account)
-			o.Users = append(o.Users, &server.User{Username: name, Password: "p", Account: account})
-		}
-	})
-	for _, s := range servers {
-		for name, tiers := range limits {
-			account, err := s.LookupAccount(name)
-			if err == nil {
-				err = account.EnableJetStream(tiers, nil)
-			}
-			if err != nil {
-				t.Fatal(err)
-			}
-		}
-	}
-
-	for _, o := range []map[string]any{
-		{"user": "small", "strategy": strategyLease, "maxBytes": 1 << 20},
-		{"user": "tiered", "strategy": strategyLease},
-		{"user": "tiered", "strategy": strategyClaims},
+	for name, o := range map[string]map[string]any{
+		"small/lease":   {"credsFile": "testdata/small.creds", "strategy": strategyLease, "maxBytes": 1 << 20},
+		"tiered/lease":  {"credsFile": "testdata/tiered.creds", "strategy": strategyLease},
+		"tiered/claims": {"credsFile": "testdata/tiered.creds", "strategy": strategyClaims},
 	} {
-		t.Run(fmt.Sprint(o["user"], "/", o["strategy"]), func(t *testing.T) {
-			o["url"] = servers[0].ClientURL()
-			o["password"] = "p"
+		t.Run(name, func(t *testing.T) {
+			o["url"] = url
 			o["namespace"] = freshNamespace()
 			wantPlan(t, o, "1")
 			wantReplicas(t, openAny(t, o), 1)

@@ -12,13 +12,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/harness/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testkit/port"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
 )
@@ -89,7 +89,7 @@ func TestURLIsNotRepeated(t *testing.T) {
 		}
 	}
 
-	_, err := tryOpen(t, map[string]any{"url": "nats://u:secret@127.0.0.1:1"})
+	_, err := tryOpen(t, map[string]any{"url": "nats://u:secret@" + port.RefusingAddr(t)})
 	if err == nil || strings.Contains(err.Error(), "secret") {
 		t.Errorf("unreachable server: error = %v, want one without the password", err)
 	}
@@ -100,7 +100,7 @@ func TestUnreachable(t *testing.T) {
 	silent := newProxy(t, shared.URL(t))
 	silent.dropResponses.Store(true)
 	for name, c := range map[string]struct{ url, words string }{
-		"nobody listens":  {"nats://127.0.0.1:1", "no server listens"},
+		"nobody listens":  {"nats://" + port.RefusingAddr(t), "no server listens"},
 		"no such host":    {"nats://no..such.host", "can't be resolved"},
 		"nothing answers": {silent.url(), "no answer in time"},
 	} {
@@ -131,29 +131,29 @@ func TestUnreachable(t *testing.T) {
 }
 
 func TestJetStreamIsOff(t *testing.T) {
-	s := ownServer(t, &server.Options{})
-	refusedWith(t, map[string]any{"url": s.ClientURL()}, store.ErrNotApplied, "JetStream is off", "-js")
+	s := ownServer(t, "")
+	refusedWith(t, map[string]any{"url": s.url}, store.ErrNotApplied, "JetStream is off", "-js")
 }
 
 func TestAccountWithoutJetStream(t *testing.T) {
-	s := serverWithConfig(t, `
+	s := ownServer(t, `
 		jetstream: enabled
 		accounts: {A: {jetstream: enabled, users: [{user: a, password: p}]}, B: {users: [{user: b, password: p}]}}`)
-	open(t, map[string]any{"url": s.ClientURL(), "user": "a", "password": "p"})
-	refusedWith(t, map[string]any{"url": s.ClientURL(), "user": "b", "password": "p"}, store.ErrNotApplied, "JetStream")
+	open(t, map[string]any{"url": s.url, "user": "a", "password": "p"})
+	refusedWith(t, map[string]any{"url": s.url, "user": "b", "password": "p"}, store.ErrNotApplied, "JetStream")
 }
 
 func TestAccountLimits(t *testing.T) {
-	s := serverWithConfig(t, `
+	s := ownServer(t, `
 		jetstream: enabled
 		accounts: {
 			A: {jetstream: {max_streams: 1}, users: [{user: a, password: p}]}
 			C: {jetstream: {max_file: 4K}, users: [{user: c, password: p}]}
 		}`)
-	refusedWith(t, map[string]any{"url": s.ClientURL(), "user": "a", "password": "p"}, store.ErrNotApplied, "maximum number of streams", "two with claims")
+	refusedWith(t, map[string]any{"url": s.url, "user": "a", "password": "p"}, store.ErrNotApplied, "maximum number of streams", "two with claims")
 
 	// A full store rejects new claims and keeps the existing ones.
-	b := open(t, map[string]any{"url": s.ClientURL(), "user": "c", "password": "p"})
+	b := open(t, map[string]any{"url": s.url, "user": "c", "password": "p"})
 	var won []store.ClaimRequest
 	for i := range 200 {
 		q := claimOf("j", noon+int64(i))
@@ -379,23 +379,4 @@ func TestCloseUnconfigured(t *testing.T) {
 	if err := b.Close(t.Context()); err != nil {
 		testerr.Error(t, err)
 	}
-}
-
-// serverWithConfig starts an embedded server with the given configuration file text.
-func serverWithConfig(t *testing.T, text string) *server.Server {
-	t.Helper()
-	return serverWithConfigFile(t, filepath.Join(t.TempDir(), "nats.conf"), text)
-}
-
-func serverWithConfigFile(t *testing.T, file, text string) *server.Server {
-	t.Helper()
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-
-	o, err := server.ProcessConfigFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return ownServer(t, o)
 }

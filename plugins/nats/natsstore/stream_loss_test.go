@@ -6,13 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/harness/inconclusive"
-	"github.com/anarchon-go/anarchon/internal/testkit/await"
-	"github.com/anarchon-go/anarchon/internal/testkit/port"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 )
 
@@ -106,19 +103,14 @@ func TestStreamsRemoved(t *testing.T) {
 
 // A server that had the streams in memory comes back without them.
 func TestMemoryIsLost(t *testing.T) {
-	so := &server.Options{JetStream: true, StoreDir: t.TempDir(), Port: port.Reserve(t)}
-	s, err := startServer(so)
-	if err != nil {
-		inconclusive.Fatalf(t, "the server did not start: %v", err)
-	}
-	o := map[string]any{"url": s.ClientURL(), "storage": "memory"}
+	s := ownServer(t, "jetstream: enabled")
+	o := map[string]any{"url": s.url, "storage": "memory"}
 	b := open(t, o)
 	first := mustClaim(t, b, claimOf("j", noon), store.VerdictWon)
 
 	awaitReconnect(t, b, func() {
-		s.Shutdown()
-		s.WaitForShutdown()
-		ownServer(t, so)
+		s.stop()
+		s.start(t, "jetstream: enabled")
 	})
 
 	awaitClaim(t, b, claimOf("k", noon))
@@ -130,14 +122,14 @@ func TestMemoryIsLost(t *testing.T) {
 // TestSubjectsTakenOver checks that an acknowledgement from another stream that has taken over the
 // subjects does not count as a grant.
 func TestSubjectsTakenOver(t *testing.T) {
-	srv := ownServer(t, &server.Options{JetStream: true})
-	js := admin(t, srv.ClientURL())
-	b := open(t, map[string]any{"url": srv.ClientURL()})
+	srv := ownServer(t, "jetstream: enabled")
+	js := admin(t, srv.url)
+	b := open(t, map[string]any{"url": srv.url})
 	if err := js.DeleteStream(t.Context(), b.settings.layout.claims); err != nil {
 		testerr.Fatal(t, err)
 	}
 
-	nc, err := nats.Connect(srv.ClientURL())
+	nc, err := nats.Connect(srv.url)
 	if err != nil {
 		testerr.Fatal(t, err)
 	}
@@ -156,43 +148,6 @@ func TestSubjectsTakenOver(t *testing.T) {
 	_, err = b.Claim(t.Context(), claimOf("j", noon))
 	if !errors.Is(err, store.ErrNotApplied) {
 		t.Errorf("second claim: error = %v, want ErrNotApplied", err)
-	}
-}
-
-// TestUnknownFields checks that fields written by a newer version survive every operation of this
-// version.
-func TestUnknownFields(t *testing.T) {
-	o := options(t)
-	b := open(t, o)
-	q := claimOf("j", noon)
-	r := claimRecord(&q)
-	const unknown = `{"priority":{"level":9007199254740993},"note":"kept"}`
-	r.Others = []byte(unknown)
-	subject := b.settings.layout.slotSubject(eraOf(b), "j", noon)
-	p := b.publish(t.Context(), []request{conditionalPublish(subject, 0, b.settings.layout.claims, r.encode())})[0]
-	if p.err != nil || p.refusal != nil {
-		t.Fatalf("publish = %+v, want the record stored", p)
-	}
-
-	w := mustClaim(t, b, q, store.VerdictWon)
-	mustClaim(t, b, claimOf("j", noon), store.VerdictFinished)
-	if h := history(t, b, "j"); len(h) != 1 || h[0].Token != w.Token {
-		t.Errorf("history = %+v, want one run with token %d", h, w.Token)
-	}
-
-	f := finishOf(q, w.Token, store.OutcomeFailed)
-	f.Error = "why"
-	mustFinish(t, b, f, true)
-
-	for _, stream := range []string{b.settings.layout.claims, b.settings.layout.history} {
-		var last lookupResult
-		await.Within(t, "the outcome is in "+stream, 10*time.Second, func() bool {
-			last = b.api.lastMessages(t.Context(), []lookup{{stream, b.settings.layout.slotSubject(eraOf(b), "j", noon)}})[0]
-			return last.err == nil && last.storedRecord != nil && last.Status == store.StatusFailed
-		})
-		if got := string(last.Others); got != unknown {
-			t.Errorf("stream %s keeps %s, want %s", stream, got, unknown)
-		}
 	}
 }
 

@@ -1,13 +1,9 @@
 package natsstore
 
 import (
-	"crypto/tls"
-	"crypto/x509"
-	"os"
+	"fmt"
 	"strings"
 	"testing"
-
-	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
@@ -17,26 +13,14 @@ func TestTLS(t *testing.T) {
 	dir := t.TempDir()
 	cert, key := backendtest.SelfSignedFiles(t, dir, "server")
 	otherCert, otherKey := backendtest.SelfSignedFiles(t, dir, "other")
-	pair, err := tls.LoadX509KeyPair(cert, key)
-	if err != nil {
-		t.Fatal(err)
-	}
 
-	pool := x509.NewCertPool()
-	b, err := os.ReadFile(cert)
-	if err != nil || !pool.AppendCertsFromPEM(b) {
-		t.Fatal(err)
+	start := func(settings string) string {
+		return asTLS(ownServer(t, tlsConfig(cert, key, settings)+"jetstream: enabled").url)
 	}
-
-	secure := &tls.Config{Certificates: []tls.Certificate{pair}}
-	mutual := &tls.Config{Certificates: []tls.Certificate{pair}, ClientCAs: pool, ClientAuth: tls.RequireAndVerifyClientCert}
-	plainURL := ownServer(t, &server.Options{JetStream: true}).ClientURL()
-	url := ownServer(t, &server.Options{JetStream: true, TLS: true, TLSConfig: secure, TLSTimeout: 5}).ClientURL()
-	mutualURL := ownServer(t, &server.Options{JetStream: true, TLS: true, TLSConfig: mutual, TLSTimeout: 5, TLSVerify: true}).ClientURL()
-	firstURL := ownServer(t, &server.Options{JetStream: true, TLS: true, TLSConfig: secure, TLSTimeout: 5, TLSHandshakeFirst: true}).ClientURL()
-	url = asTLS(url)
-	mutualURL = asTLS(mutualURL)
-	firstURL = asTLS(firstURL)
+	plainURL := ownServer(t, "jetstream: enabled").url
+	url := start("")
+	mutualURL := start(fmt.Sprintf("verify: true, ca_file: %q", cert))
+	firstURL := start("handshake_first: true")
 
 	for name, o := range map[string]map[string]any{
 		"authority":      {"url": url, "caFile": cert},
@@ -82,34 +66,38 @@ func TestTLS(t *testing.T) {
 func TestRenewedCertificate(t *testing.T) {
 	dir := t.TempDir()
 	cert, key := backendtest.SelfSignedFiles(t, dir, "server")
-	pair, err := tls.LoadX509KeyPair(cert, key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	oldCert, oldKey := backendtest.SelfSigned(t, "old")
+	newCert, newKey := backendtest.SelfSigned(t, "renewed")
+	clientCert, clientKey := backendtest.NewSecret(t, oldCert), backendtest.NewSecret(t, oldKey)
+	trusted := backendtest.NewSecret(t, oldCert+newCert)
 
-	shown := make(chan string, 10) // certificates that the client presented
-	secure := &tls.Config{
-		Certificates: []tls.Certificate{pair}, ClientAuth: tls.RequireAnyClientCert,
-		VerifyPeerCertificate: func(raw [][]byte, _ [][]*x509.Certificate) error {
-			shown <- string(raw[0])
-			return nil
-		},
-	}
+	s := ownServer(t, tlsConfig(cert, key, fmt.Sprintf("verify: true, ca_file: %q", pathOf(trusted)))+"jetstream: enabled")
+	b := open(t, map[string]any{"url": asTLS(s.url), "caFile": cert, "certFile": pathOf(clientCert), "keyFile": pathOf(clientKey)})
 
-	url := asTLS(ownServer(t, &server.Options{JetStream: true, TLS: true, TLSConfig: secure, TLSTimeout: 5}).ClientURL())
-	clientCert, clientKey := backendtest.SelfSignedFiles(t, dir, "client")
-	b := open(t, map[string]any{"url": url, "caFile": cert, "certFile": clientCert, "keyFile": clientKey})
-	first := <-shown
-
-	backendtest.SelfSignedFiles(t, dir, "client")
+	clientCert.Change(newCert)
+	clientKey.Change(newKey)
 	awaitReconnect(t, b, func() {
 		if err := b.link.conn.ForceReconnect(); err != nil {
 			t.Fatal(err)
 		}
 	})
-	if <-shown == first {
-		t.Error("the client presented the old certificate after the renewal")
+
+	id, err := b.link.conn.GetClientID()
+	if err != nil {
+		t.Fatal(err)
 	}
+	var connz any
+	s.monitor(t, fmt.Sprint("connz?auth=true&cid=", id), &connz)
+	if !strings.Contains(fmt.Sprint(connz), "CN=renewed") {
+		t.Errorf("the connection after the renewal is %v; want the subject CN=renewed", connz)
+	}
+}
+
+func pathOf(s backendtest.Secret) string { return strings.TrimPrefix(s.Option(), "@") }
+
+// tlsConfig returns the line of a server's configuration that enables TLS, with further settings.
+func tlsConfig(certFile, keyFile, settings string) string {
+	return fmt.Sprintf("tls: {cert_file: %q, key_file: %q, timeout: 5, %s}\n", certFile, keyFile, settings)
 }
 
 // asTLS replaces the scheme of a URL by tls.

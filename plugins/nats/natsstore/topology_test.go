@@ -2,7 +2,6 @@ package natsstore
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -12,11 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nats-io/nats-server/v2/server"
-
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
-	"github.com/anarchon-go/anarchon/internal/testkit/port"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 	"github.com/anarchon-go/anarchon/storekit"
@@ -116,9 +112,9 @@ func TestStartBeforeJetStream(t *testing.T) {
 	for _, strategy := range strategies {
 		t.Run(strategy, func(t *testing.T) {
 			t.Parallel()
-			s := ownServer(t, &server.Options{})
+			s := ownServer(t, "")
 			c, err := storekit.Open(t.Context(), storekit.Plugin{
-				InProcess: New, Namespace: "default", Config: map[string]any{"url": s.ClientURL(), "strategy": strategy},
+				InProcess: New, Namespace: "default", Config: map[string]any{"url": s.url, "strategy": strategy},
 				StartWithoutStore: true, Logger: slog.New(slog.DiscardHandler),
 			})
 			if err != nil {
@@ -126,9 +122,7 @@ func TestStartBeforeJetStream(t *testing.T) {
 			}
 			defer c.Close()
 
-			if err := s.EnableJetStream(&server.JetStreamConfig{StoreDir: t.TempDir()}); err != nil {
-				t.Fatal(err)
-			}
+			s.reload(t, "jetstream: enabled")
 			await.Answer(t, c.Claim, dueClaim("j", "a"))
 		})
 	}
@@ -138,19 +132,17 @@ func TestStartBeforeJetStream(t *testing.T) {
 func TestServerIsReplaced(t *testing.T) {
 	dir := t.TempDir()
 	ca := filepath.Join(dir, "ca.pem")
-	at := port.Reserve(t)
-	start := func(name string) *server.Server {
+	configWithCA := func(name string) string {
 		cert, key := backendtest.SelfSignedFiles(t, dir, name)
-		pair, err := tls.LoadX509KeyPair(cert, key)
-		pem, readErr := os.ReadFile(cert)
-		if err := errors.Join(err, readErr, os.WriteFile(ca, pem, 0o600)); err != nil {
+		pem, err := os.ReadFile(cert)
+		if err := errors.Join(err, os.WriteFile(ca, pem, 0o600)); err != nil {
 			t.Fatal(err)
 		}
-		return ownServer(t, &server.Options{JetStream: true, Port: at, TLS: true, TLSTimeout: 5, TLSConfig: &tls.Config{Certificates: []tls.Certificate{pair}}})
+		return tlsConfig(cert, key, "") + "jetstream: enabled"
 	}
 
-	s := start("first")
-	p := newProxy(t, s.Addr().String())
+	s := ownServer(t, configWithCA("first"))
+	p := newProxy(t, s.addr)
 	url := backendtest.NewSecret(t, asTLS(p.url()))
 	o := withLease(map[string]any{"url": url.Option(), "caFile": ca})
 	b, err := openWithFiles(t, o)
@@ -159,32 +151,30 @@ func TestServerIsReplaced(t *testing.T) {
 	}
 	defer b.Close(context.Background())
 
-	s.Shutdown()
-	s.WaitForShutdown()
-	s = start("second")
+	s.stop()
+	s.deleteData(t)
+	s.start(t, configWithCA("second"))
 	requireUsable(t, "with another CA", b, o)
 
 	p.Stop()
-	url.Change(asTLS(s.ClientURL()))
+	url.Change(asTLS(s.url))
 	requireUsable(t, "at another address", b, o)
 }
 
 // TestPermissionGrantedLater checks that a backend that started as a read-only user can write once
 // the user has the permission.
 func TestPermissionGrantedLater(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "nats.conf")
-	dir := t.TempDir()
 	conf := func(subjects ...string) string {
-		return fmt.Sprintf(`jetstream: {store_dir: %q}, authorization: {users: [{user: admin, password: p},
-			{user: u, password: p, permissions: {publish: ["%s"], subscribe: "_INBOX.>"}}]}`, dir, strings.Join(append(subjects, leaseReadSubjects...), `", "`))
+		return fmt.Sprintf(`jetstream: enabled, authorization: {users: [{user: admin, password: p},
+			{user: u, password: p, permissions: {publish: ["%s"], subscribe: "_INBOX.>"}}]}`, strings.Join(append(subjects, leaseReadSubjects...), `", "`))
 	}
 
-	s := serverWithConfigFile(t, file, conf())
-	openAny(t, withLease(map[string]any{"url": s.ClientURL(), "user": "admin", "password": "p"}))
-	o := withLease(map[string]any{"url": s.ClientURL(), "user": "u", "password": "p", "create": false})
+	s := ownServer(t, conf())
+	openAny(t, withLease(map[string]any{"url": s.url, "user": "admin", "password": "p"}))
+	o := withLease(map[string]any{"url": s.url, "user": "u", "password": "p", "create": false})
 	b := openAny(t, o)
 
-	reconfigure(t, s, file, conf(leaseWriteSubjects...))
+	s.reload(t, conf(leaseWriteSubjects...))
 	requireUsable(t, "with the permission to write", b, o)
 }
 
@@ -192,12 +182,12 @@ func TestPermissionGrantedLater(t *testing.T) {
 // rewrites $JS.DOMAIN.API to $JS.API before it checks them.
 func TestPermissionsInOwnDomain(t *testing.T) {
 	subjects := `"` + strings.Join(requiredSubjects, `", "`) + `"`
-	s := serverWithConfig(t, fmt.Sprintf(`jetstream: {domain: hub}, authorization: {users: [
+	s := ownServer(t, fmt.Sprintf(`jetstream: {domain: hub}, authorization: {users: [
 		{user: plain, password: p, permissions: {publish: [%s], subscribe: "_INBOX.>"}},
 		{user: prefixed, password: p, permissions: {publish: [%s], subscribe: "_INBOX.>"}}]}`,
 		subjects, strings.ReplaceAll(subjects, "$JS.API", "$JS.hub.API")))
 
-	o := map[string]any{"url": s.ClientURL(), "domain": "hub", "user": "plain", "password": "p"}
+	o := map[string]any{"url": s.url, "domain": "hub", "user": "plain", "password": "p"}
 	mustClaim(t, open(t, o), claimOf("j", noon), store.VerdictWon)
 
 	o["user"] = "prefixed"

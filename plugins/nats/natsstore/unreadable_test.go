@@ -3,14 +3,12 @@ package natsstore
 import (
 	"context"
 	"errors"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -23,11 +21,10 @@ import (
 func TestUnreadableBlock(t *testing.T) {
 	for _, strategy := range strategies {
 		t.Run(strategy, func(t *testing.T) {
-			dir := t.TempDir()
-			s := ownServer(t, &server.Options{JetStream: true, StoreDir: dir})
-			o := map[string]any{"url": s.ClientURL(), "strategy": strategy, "callTimeout": "10s"}
+			s := ownServer(t, "jetstream: enabled")
+			o := map[string]any{"url": s.url, "strategy": strategy, "callTimeout": "10s"}
 			stream := "anarchon_default_" + strategy
-			blocks := filepath.Join(dir, "jetstream", "$G", "streams", stream, "msgs")
+			blocks := filepath.Join(s.dir, "jetstream", "$G", "streams", stream, "msgs")
 
 			b := openAny(t, o)
 			q := claimOf("j", time.Now().Add(-30*time.Second).UnixMilli())
@@ -41,13 +38,11 @@ func TestUnreadableBlock(t *testing.T) {
 			// A restart drops the block's subjects from memory, as two idle minutes do. But a starting
 			// server loads the blocks that are within the stream's window for message ids.
 			const idWindow = 100 * time.Millisecond
-			editStream(t, admin(t, s.ClientURL()), stream, func(c *jetstream.StreamConfig) { c.Duplicates = idWindow })
+			editStream(t, admin(t, s.url), stream, func(c *jetstream.StreamConfig) { c.Duplicates = idWindow })
 			time.Sleep(idWindow)
 
-			port := s.Addr().(*net.TCPAddr).Port
-			s.Shutdown()
-			s.WaitForShutdown()
-			ownServer(t, &server.Options{JetStream: true, StoreDir: dir, Port: port})
+			s.stop()
+			s.start(t, "jetstream: enabled")
 			restore := makeUnreadable(t, filepath.Join(blocks, "2.blk"))
 			b = openAny(t, o)
 
@@ -72,9 +67,9 @@ func TestUnreadableBlock(t *testing.T) {
 }
 
 // fillBlock publishes to a stream until the server starts another file in the directory blocks.
-func fillBlock(t *testing.T, s *server.Server, stream, blocks string) {
+func fillBlock(t *testing.T, s *natsServer, stream, blocks string) {
 	t.Helper()
-	js := admin(t, s.ClientURL())
+	js := admin(t, s.url)
 	info, err := js.Stream(t.Context(), stream)
 	if err != nil {
 		testerr.Fatal(t, err)
@@ -114,8 +109,8 @@ func makeUnreadable(t *testing.T, file string) (restore func()) {
 
 // TestPunctualClaimIsOneRequest checks that only a late claim costs a request to the JetStream API.
 func TestPunctualClaimIsOneRequest(t *testing.T) {
-	s := ownServer(t, &server.Options{JetStream: true})
-	b := open(t, map[string]any{"url": s.ClientURL(), "callTimeout": "10s"})
+	s := ownServer(t, "jetstream: enabled")
+	b := open(t, map[string]any{"url": s.url, "callTimeout": "10s"})
 	b.trimmer.close() // a grant may start a trim, which is a request too
 	conn, _ := b.link.current()
 
