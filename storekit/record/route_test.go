@@ -269,3 +269,44 @@ func TestCloseOfRouterEndsWithItsContext(t *testing.T) {
 		time.Sleep(time.Hour) // for the store's Close to return
 	})
 }
+
+// A batch reads only the oldest record of each history, and reads more if that attempt was interrupted.
+func TestBatchOfFinishesTrimsWholeRuns(t *testing.T) {
+	withRouter(t, func(t *testing.T, s *routerStore, b *backend) {
+		const size = 2
+		w := &world{T: t, b: b}
+		for i, run := range []struct {
+			attempts int
+			outcome  store.Outcome
+			steps    int32   // of the finish
+			slots    []int64 // of the attempts in the history afterwards
+		}{
+			{1, store.OutcomeSuccess, 1, []int64{0}},
+			{1, store.OutcomeFailed, 1, []int64{0, 1}},
+			{3, store.OutcomeSuccess, 1, []int64{1, 2, 2, 2}},
+			{1, store.OutcomeInterrupted, 1, []int64{2, 2, 2, 3}},
+			{1, store.OutcomeSuccess, 2, []int64{3, 4}},
+			{1, store.OutcomeSuccess, 2, []int64{4, 5}},
+			{1, store.OutcomeSuccess, 1, []int64{5, 6}},
+		} {
+			slot := noon + int64(i)
+			finishes := []store.FinishRequest{
+				{Job: "j", Slot: slot, Token: mustWin(t, b, w.handOver(slot, run.attempts-1, size)).Token, Outcome: run.outcome},
+				{Job: "a", Slot: slot, Token: mustWin(t, b, newClaim("a", slot)).Token, Outcome: store.OutcomeSuccess},
+			}
+
+			s.steps.Store(0)
+			for _, r := range b.FinishBatch(t.Context(), finishes) {
+				if !r.Answer.Recorded {
+					t.Fatalf("finish of slot %d = %+v, want it recorded", i, r)
+				}
+			}
+			if got := s.steps.Load(); got != run.steps {
+				t.Errorf("the finish of slot %d took %d steps, want %d", i, got, run.steps)
+			}
+			if got := w.slots(); !slices.Equal(got, run.slots) {
+				t.Fatalf("after slot %d, the history has the slots %d, want %d", i, got, run.slots)
+			}
+		}
+	})
+}

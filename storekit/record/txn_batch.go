@@ -105,11 +105,16 @@ func evaluateInPreparedStep[Q, A any](
 ) ([]store.Result[A], error) {
 	results := make([]store.Result[A], len(qs))
 	lock := op.keys(b.space, qs)
+	oldest := trimFirst
+	if lockTimeout == skipLocked {
+		oldest = trimFirstInBatch
+	}
+
 	reads := make([]Range, 0, len(lock))
 	for _, key := range lock {
 		reads = append(reads, keyRange(key))
 		if op.trims {
-			reads = append(reads, prefixRange(runPrefix(key), trimFirst))
+			reads = append(reads, prefixRange(runPrefix(key), oldest))
 		}
 	}
 

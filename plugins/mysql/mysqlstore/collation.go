@@ -29,7 +29,7 @@ const collationKey = ""
 // collationSQL returns a part of a UNION that adds the row collationKey. It reads no row of the table.
 // The name is converted to ASCII, because MySQL 8.0 otherwise refuses the UNION if data is not Unicode.
 func (t *table) collationSQL() string {
-	return " UNION ALL (SELECT '', CONVERT(COLLATION(MAX(k)) USING ascii) FROM " + t.name + " WHERE FALSE)"
+	return "(SELECT '', CONVERT(COLLATION(MAX(k)) USING ascii) FROM " + t.name + " WHERE FALSE)"
 }
 
 // lastOrder returns the order that the last read of a range found.

@@ -157,6 +157,7 @@ func TestRangesReadOnlyTheirRows(t *testing.T) {
 
 	ranges := []record.Range{
 		{From: "run.n_s.a.", To: "run.n_s.a/", Limit: 9},
+		{From: "run.n_s.a.", To: "run.n_s.a/", Limit: 1},
 		{From: "run.n_s.a.", To: "run.n_s.a/", Limit: 1, Last: true},
 	}
 	for _, collation := range []string{"ascii_bin", "utf8mb4_unicode_ci", "utf8mb4_general_ci"} {

@@ -21,7 +21,7 @@ const (
 
 // Step locks the keys, reads the ranges, calls decide and writes its result, in one transaction.
 func (t *table) Step(ctx context.Context, lock []string, ranges []record.Range, decide record.Decide) error {
-	return t.step(ctx, lock, ranges, decide, func(ctx context.Context, conn *sql.Conn) (readResult, error) {
+	return t.step(ctx, lock, decide, func(ctx context.Context, conn *sql.Conn) (readResult, error) {
 		result, err := t.lockAndRead(ctx, conn, lock, ranges, t.lockSQL)
 		if err != nil {
 			return result, err
@@ -34,9 +34,9 @@ func (t *table) Step(ctx context.Context, lock []string, ranges []record.Range, 
 type opener func(context.Context, *sql.Conn) (readResult, error)
 
 // step runs a transaction that starts with open.
-func (t *table) step(ctx context.Context, lock []string, ranges []record.Range, decide record.Decide, open opener) error {
+func (t *table) step(ctx context.Context, lock []string, decide record.Decide, open opener) error {
 	return t.doStep(ctx, decide, func(ctx context.Context, conn *sql.Conn, decide record.Decide) error {
-		return t.withSession(ctx, conn, func() error { return t.transact(ctx, conn, lock, ranges, decide, open) })
+		return t.withSession(ctx, conn, func() error { return t.transact(ctx, conn, lock, decide, open) })
 	})
 }
 
@@ -54,7 +54,7 @@ func discard(conn *sql.Conn) {
 }
 
 // transact runs a step on conn, and rolls back unless it has committed.
-func (t *table) transact(ctx context.Context, conn *sql.Conn, lock []string, ranges []record.Range, decide record.Decide, open opener) error {
+func (t *table) transact(ctx context.Context, conn *sql.Conn, lock []string, decide record.Decide, open opener) error {
 	committed := false
 	defer func() {
 		switch {
@@ -72,7 +72,7 @@ func (t *table) transact(ctx context.Context, conn *sql.Conn, lock []string, ran
 	}
 
 	unlocked := missingKeys(lock, result.found)
-	write, err := decide(applyLimits(result.found, ranges), result.now)
+	write, err := decide(result.found, result.now)
 	if err != nil || len(write) == 0 {
 		return err
 	}
