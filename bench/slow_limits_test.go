@@ -13,7 +13,6 @@ var (
 )
 
 // slowLimit holds the harshest faults at which three trials in a row miss no run. The steps are doublings.
-// A zero value means that the limit is not measured.
 type slowLimit struct {
 	column string
 
@@ -25,24 +24,19 @@ type slowLimit struct {
 var slowLimits = []slowLimit{
 	{column: "postgres", sync: 2 * time.Second, statement: 2 * time.Second, cores: 0.025, largeCores: 0.1},
 	{column: workload.River, sync: 4 * time.Second, statement: 2 * time.Second, cores: 0.025, largeCores: 0.1},
-	{column: "mariadb", sync: time.Second, statement: 2 * time.Second, cores: 0.025},
-	{column: "mysql", sync: 500 * time.Millisecond, statement: 2 * time.Second, cores: 0.025},
-	{column: "redis", sync: time.Second, statement: 4 * time.Second, cores: 0.00625},
+	{column: "mariadb", sync: 2 * time.Second, statement: 2 * time.Second, cores: 0.025, largeCores: 0.1},
+	{column: "mysql", sync: 500 * time.Millisecond, statement: 2 * time.Second, cores: 0.025, largeCores: 0.1},
+	{column: "redis", sync: 2 * time.Second, statement: 4 * time.Second, cores: 0.00625, largeCores: 0.05},
 }
 
 // cells returns a cell for each limit, with a fault that is factor times as harsh.
-func (l slowLimit) cells(factor int) (cells []slowCell) {
-	add := func(fleet fleetSize, f fault) {
-		if f != (fault{}) {
-			cells = append(cells, slowCell{column: l.column, fleetSize: fleet, fault: f})
-		}
+func (l slowLimit) cells(factor int) []slowCell {
+	return []slowCell{
+		{column: l.column, fleetSize: smallFleet, fault: fault{sync: l.sync * time.Duration(factor)}},
+		{column: l.column, fleetSize: smallFleet, fault: fault{statement: l.statement * time.Duration(factor)}},
+		{column: l.column, fleetSize: smallFleet, fault: fault{cores: l.cores / float64(factor)}},
+		{column: l.column, fleetSize: largeFleet, fault: fault{cores: l.largeCores / float64(factor)}},
 	}
-
-	add(smallFleet, fault{sync: l.sync * time.Duration(factor)})
-	add(smallFleet, fault{statement: l.statement * time.Duration(factor)})
-	add(smallFleet, fault{cores: l.cores / float64(factor)})
-	add(largeFleet, fault{cores: l.largeCores / float64(factor)})
-	return cells
 }
 
 // limitSessions returns the cells at and one step beyond slowLimits, in groups that run concurrently. At the
