@@ -2,11 +2,7 @@ package runscmd
 
 import (
 	"context"
-	"slices"
 	"sync"
-	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/cli"
@@ -54,39 +50,6 @@ func visitHistories(ctx context.Context, s store.Store, jobs []string, limit int
 		if err := visit(i, result.Answer); err != nil {
 			return err
 		}
-	}
-	return nil
-}
-
-// The plugin joins concurrent reads, so more of them cost fewer round trips and less CPU time. But the wait
-// for a connection counts towards a read's timeout, so only a store that has proved to be fast gets more.
-const (
-	fastCalls    = 4 * cli.MaxCalls
-	groupSize    = 4 * fastCalls
-	fastGroup    = 2 * time.Second // at this rate, fastCalls reads take half a second
-	shortHistory = 100             // the default HistorySize
-)
-
-// forEachListed calls read for each job concurrently, in groups of groupSize, until a call fails. A group of
-// short histories has fastCalls in flight if the previous group took less than fastGroup.
-func forEachListed(jobs []*listedJob, read func(*listedJob) error) error {
-	isFast := false
-	for group := range slices.Chunk(jobs, groupSize) {
-		calls, failed := errgroup.WithContext(context.Background()) // calls in flight are not canceled
-		calls.SetLimit(cli.MaxCalls)
-		hasLongHistory := slices.ContainsFunc(group, func(j *listedJob) bool { return j.HistorySize > shortHistory })
-		if isFast && !hasLongHistory {
-			calls.SetLimit(fastCalls)
-		}
-
-		began := time.Now()
-		for i := 0; i < len(group) && failed.Err() == nil; i++ {
-			calls.Go(func() error { return read(group[i]) })
-		}
-		if err := calls.Wait(); err != nil {
-			return err
-		}
-		isFast = time.Since(began) < fastGroup
 	}
 	return nil
 }

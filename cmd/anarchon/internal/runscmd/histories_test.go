@@ -4,10 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -102,44 +100,4 @@ func TestHistoriesAreReadFromBackendWithFewConnections(t *testing.T) {
 			t.Errorf("visited %v, want %v", visited, jobs)
 		}
 	})
-}
-
-func TestOnlyFastStoreGetsMoreConcurrentReads(t *testing.T) {
-	for _, c := range []struct {
-		name        string
-		latency     time.Duration
-		historySize int
-		want        int
-	}{
-		{"fast store", 20 * time.Millisecond, 100, fastCalls},
-		{"slow store", 200 * time.Millisecond, 100, cli.MaxCalls},
-		{"long histories", 20 * time.Millisecond, 1000, cli.MaxCalls},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			jobs := make([]*listedJob, 3*groupSize+1)
-			for i := range jobs {
-				jobs[i] = &listedJob{}
-				jobs[i].HistorySize = c.historySize
-			}
-
-			var mu sync.Mutex
-			starts := map[time.Time]int{}
-			read := map[*listedJob]bool{}
-			err := forEachListed(jobs, func(j *listedJob) error {
-				mu.Lock()
-				starts[time.Now()]++
-				read[j] = true
-				mu.Unlock()
-				time.Sleep(c.latency)
-				return nil
-			})
-
-			if err != nil || len(read) != len(jobs) {
-				t.Errorf("%s: read %d of %d jobs, with error %v", c.name, len(read), len(jobs), err)
-			}
-			if got := slices.Max(slices.Collect(maps.Values(starts))); got != c.want {
-				t.Errorf("%s: %d concurrent reads, want %d", c.name, got, c.want)
-			}
-		})
-	}
 }

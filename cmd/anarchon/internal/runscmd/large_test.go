@@ -40,7 +40,7 @@ func TestLongListReadsHistoriesOnlyWithOverview(t *testing.T) {
 			slow := wrap.Observe(h, func(_ context.Context, _ time.Time, request, _ any, _ error) {
 				if _, isHistory := request.(store.HistoryRequest); isHistory {
 					reads.Add(1)
-					time.Sleep(100 * time.Millisecond)
+					time.Sleep(20 * time.Millisecond)
 				}
 			})
 
