@@ -145,15 +145,17 @@ func (tr slowTrial) startFleet(t *testing.T, server *slowServer, due time.Time) 
 	})
 	check(t, err)
 
-	// The first instance starts alone, in case it has to set up the store.
+	// The first instance starts alone, in case it has to set up the store. The others start in groups, because
+	// they would otherwise leave the server too little CPU time for their logins.
+	const groupSize = 5
+	ready := 0
 	for i := range tr.instances {
 		fleet = append(fleet, proc.Start(t, exec.Command(tr.programs[i%len(tr.programs)], string(cfg))))
-		if i == 0 {
-			fleet[0].Expect("ready")
+		if i%groupSize == 0 || i == tr.instances-1 {
+			for ; ready <= i; ready++ {
+				fleet[ready].Expect("ready")
+			}
 		}
-	}
-	for _, instance := range fleet[1:] {
-		instance.Expect("ready")
 	}
 
 	if time.Until(due) < time.Minute {
