@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 	"github.com/anarchon-go/anarchon/internal/testkit/tier"
@@ -112,6 +114,11 @@ func (p *growthProbe) reads() (buffers, rows int) {
 	if err := p.b.pool.exec(p.t.Context(), flush); err != nil {
 		testerr.Fatal(p.t, err)
 	}
+
+	// Heartbeats can use a connection of their own.
+	if err := p.b.heartbeats.query(p.t.Context(), flush, nil, func(pgx.Rows) error { return nil }); err != nil {
+		testerr.Fatal(p.t, err)
+	}
 	p.a.exec(flush)
 
 	n := get[[]int](p.a, `SELECT ARRAY[sum(pg_stat_get_blocks_fetched(oid)), sum(pg_stat_get_tuples_returned(oid)) FILTER (WHERE relname LIKE 'attempt%')]::bigint[]
@@ -144,6 +151,20 @@ func (p *growthProbe) callAll(do func(name string, jobs int, call func() error))
 					return fmt.Errorf("claim: %+v, %v; want a grant", r.Answer, r.Err)
 				}
 				ends[i] = store.FinishRequest{Job: names[i], Slot: p.slot, Token: r.Answer.Token, Outcome: store.OutcomeSuccess}
+			}
+			return nil
+		})
+
+		do(fmt.Sprint("heartbeat of ", n), n, func() error {
+			var beats []store.HeartbeatRequest
+			for _, end := range ends {
+				beats = append(beats, store.HeartbeatRequest{Job: end.Job, Slot: end.Slot, Token: end.Token, Lease: time.Hour})
+			}
+
+			for _, r := range p.b.HeartbeatBatch(ctx, beats) {
+				if r.Err != nil || !r.Answer.Renewed {
+					return fmt.Errorf("heartbeat: %+v, %v; want it renewed", r.Answer, r.Err)
+				}
 			}
 			return nil
 		})
