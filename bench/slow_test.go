@@ -78,7 +78,7 @@ func parseSlowCells(t *testing.T, list string) (cells []slowCell) {
 // runSession runs the trials concurrently, because they mostly wait. It first prepares all servers, and then
 // starts all fleets, so that neither disturbs a fault. The trials' slots are spread evenly over the minute.
 func runSession(t *testing.T, trials []slowTrial) {
-	const startupPerInstance = 250 * time.Millisecond
+	const startupPerInstance = 400 * time.Millisecond
 	startup := 10 * time.Second
 	for _, trial := range trials {
 		startup += time.Duration(trial.instances) * startupPerInstance
