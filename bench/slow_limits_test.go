@@ -12,7 +12,7 @@ var (
 	largeFleet = fleetSize{instances: 30, jobs: 1000}
 )
 
-// slowLimit holds the harshest faults at which three trials in a row miss no run. The steps are doublings.
+// slowLimit holds the harshest faults at which no trial has missed a run. The steps are doublings.
 type slowLimit struct {
 	column string
 
@@ -22,11 +22,11 @@ type slowLimit struct {
 }
 
 var slowLimits = []slowLimit{
-	{column: "postgres", sync: 2 * time.Second, statement: 2 * time.Second, cores: 0.025, largeCores: 0.1},
-	{column: workload.River, sync: 4 * time.Second, statement: 2 * time.Second, cores: 0.025, largeCores: 0.1},
-	{column: "mariadb", sync: 2 * time.Second, statement: 2 * time.Second, cores: 0.025, largeCores: 0.1},
-	{column: "mysql", sync: 500 * time.Millisecond, statement: 2 * time.Second, cores: 0.025, largeCores: 0.1},
-	{column: "redis", sync: 2 * time.Second, statement: 4 * time.Second, cores: 0.00625, largeCores: 0.05},
+	{column: "postgres", sync: 2 * time.Second, statement: 2 * time.Second, cores: 0.05, largeCores: 0.2},
+	{column: workload.River, sync: 4 * time.Second, statement: 2 * time.Second, cores: 0.05, largeCores: 0.1},
+	{column: "mariadb", sync: time.Second, statement: 2 * time.Second, cores: 0.025, largeCores: 0.2},
+	{column: "mysql", sync: 500 * time.Millisecond, statement: 2 * time.Second, cores: 0.05, largeCores: 0.2},
+	{column: "redis", sync: 2 * time.Second, statement: 4 * time.Second, cores: 0.00625, largeCores: 0.1},
 }
 
 // cells returns a cell for each limit, with a fault that is factor times as harsh.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -112,6 +113,9 @@ func forEach(ctx context.Context, trials []*trial, f func(*trial, context.Contex
 	return errors.Join(errs...)
 }
 
+// fills limits how many stores are filled concurrently, because their calls would otherwise time out.
+var fills = make(chan struct{}, runtime.NumCPU())
+
 // start starts the server and the instances, and waits until the scheduler is ready.
 func (t *trial) start(ctx context.Context) (err error) {
 	if t.server, err = serve(ctx, t.subject.store); err != nil {
@@ -121,7 +125,10 @@ func (t *trial) start(ctx context.Context) (err error) {
 
 	// A child process fills the store, so that the build under test sets it up.
 	if t.hasHistory() {
-		if err := t.runTask(ctx, taskFill, t.template, &ready{}); err != nil {
+		fills <- struct{}{}
+		err := t.runTask(ctx, taskFill, t.template, &ready{})
+		<-fills
+		if err != nil {
 			return err
 		}
 	}
