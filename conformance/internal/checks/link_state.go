@@ -88,7 +88,7 @@ var linkStateChecks = []kit.Check{{
 				req.Lease, latency, kit.Wait(takeover.Returned.Sub(grant.Called)))
 		}
 	},
-}, closedCheck, vanishedCheck, silentCheck, {
+}, closedCheck, timeoutCheck, vanishedCheck, silentCheck, {
 	ID:       "link/connections",
 	Promises: []string{"R-ERROR-4"},
 	Says: "under a constant load of hundreds of calls, some of them cancelled, " +

@@ -37,6 +37,7 @@ func call[Q, A any](ctx context.Context, c *Client, do func(context.Context, Q) 
 
 	// Three deadlines can end a call: that of the whole check (r.ctx), one that the check chose for
 	// this call (ctx), and Suite.CallLimit. Reaching the second is expected, and does not end the check.
+	expectsTimeout := isDone(ctx) || ctx.Value(outwaitKey{}) != nil
 	switch {
 	case errors.Is(err, errHang):
 		if !isDone(ctx) {
@@ -49,7 +50,7 @@ func call[Q, A any](ctx context.Context, c *Client, do func(context.Context, Q) 
 	case err != nil && isDone(r.ctx): // the check ran out of time
 		<-r.ctx.Done() // its timer may not have fired yet
 		r.abortTimedOut("%v, in %s through %s: %v%s", context.Cause(r.ctx), show(request), c.name, err, r.trace.progress(verb))
-	case errors.Is(err, context.DeadlineExceeded) && !isDone(ctx): // a timeout that the check did not choose
+	case errors.Is(err, context.DeadlineExceeded) && !expectsTimeout:
 		r.suite.hung.recordTimeout(verb, span)
 		abort := r.abortTimedOut
 		if r.trace.responded(verb) { // the subject may only be slow, so the check is worth retrying alone

@@ -204,3 +204,11 @@ func (r *Run) SetClock(ctx context.Context, ahead time.Duration) error {
 func (r *Run) Within(d time.Duration) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(r.ctx, d)
 }
+
+// Outwait is like Within, but the subject's own timeout is expected to end a call too. d must be shorter than
+// Suite.CallLimit.
+func (r *Run) Outwait(d time.Duration) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.WithValue(r.ctx, outwaitKey{}, true), d)
+}
+
+type outwaitKey struct{}

@@ -14,8 +14,8 @@ import (
 )
 
 // A claim whose reply does not arrive within callTimeout is executed once and reported as unknown. A
-// retry with the same ID wins the same attempt and token. The conformance suite cancels such a call
-// before the timeout.
+// retry with the same ID wins the same attempt and token. The conformance suite cannot count
+// the executions.
 func TestLostAnswers(t *testing.T) {
 	for _, strategy := range strategies {
 		t.Run(strategy, func(t *testing.T) {
