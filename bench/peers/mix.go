@@ -102,7 +102,9 @@ func parseJobSet(fields []string) (set jobSet, err error) {
 	if len(fields) == 2 && fields[1] == "none" {
 		return set, nil
 	}
-	if len(fields) < 3 || fields[1] != "together" && fields[1] != "spread" {
+
+	hasTiming := len(fields) >= 3 && (fields[1] == "together" || fields[1] == "spread")
+	if !hasTiming {
 		return set, errors.New("the number of jobs must be followed by none, or by together or spread and the handlers' durations")
 	}
 

@@ -83,7 +83,7 @@ func planSessions(subjects []subject) (sessions [][]int) {
 		}
 
 		session, ok := sessionOf[workloadOf(s)]
-		runsAlone := s.due == dueInSlowdown || s.due == dueTogether && s.store != "postgres"
+		runsAlone := s.due == dueInSlowdown || (s.due == dueTogether && s.store != "postgres")
 		if !ok || runsAlone {
 			session = len(sessions)
 			sessions = append(sessions, nil)
