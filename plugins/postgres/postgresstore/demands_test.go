@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
@@ -31,11 +32,6 @@ func serveCleartextLogin(t *testing.T, hasTLS bool) (address string, gotPassword
 	if err != nil {
 		t.Fatal(err)
 	}
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { listener.Close() })
 
 	gotPassword = new(atomic.Bool)
 	var serve func(conn net.Conn)
@@ -59,6 +55,18 @@ func serveCleartextLogin(t *testing.T, hasTLS bool) (address string, gotPassword
 			}
 		}
 	}
+	return serveConnections(t, serve), gotPassword
+}
+
+// serveConnections starts a server that calls serve for each connection.
+func serveConnections(t *testing.T, serve func(conn net.Conn)) (address string) {
+	t.Helper()
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { listener.Close() })
+
 	go func() {
 		for {
 			conn, err := listener.Accept()
@@ -68,7 +76,7 @@ func serveCleartextLogin(t *testing.T, hasTLS bool) (address string, gotPassword
 			go serve(conn)
 		}
 	}()
-	return listener.Addr().String(), gotPassword
+	return listener.Addr().String()
 }
 
 func TestDemandsProtectThePassword(t *testing.T) {
@@ -123,6 +131,33 @@ func TestDemandsProtectThePassword(t *testing.T) {
 				setVariables(t, variables{name: value})
 				check(t)
 			})
+		}
+	}
+}
+
+// With sslmode=prefer, the error of a login that times out also lists the refused attempt with TLS.
+func TestTLSAdviceOnlyIfTLSIsRequired(t *testing.T) {
+	address := serveConnections(t, func(conn net.Conn) {
+		defer conn.Close()
+		first, _ := pgproto3.NewBackend(conn, conn).ReceiveStartupMessage()
+		if _, wantsTLS := first.(*pgproto3.SSLRequest); wantsTLS {
+			conn.Write([]byte("N"))
+		}
+		<-t.Context().Done()
+	})
+
+	for mode, want := range map[string]bool{"prefer": false, "require": true} {
+		set := settingsOn(t, "postgres://u@"+address+"/d?sslmode="+mode)
+		if !want {
+			set.connectTimeout = 500 * time.Millisecond
+		}
+
+		err := tryOpen(t, set)
+		if err == nil {
+			t.Fatalf("sslmode=%s: the login succeeded, want an error", mode)
+		}
+		if got := strings.Contains(err.Error(), "needs a server with TLS"); got != want {
+			t.Errorf("sslmode=%s: the error has advice about TLS = %v, want %v: %v", mode, got, want, err)
 		}
 	}
 }
