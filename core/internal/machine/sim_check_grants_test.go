@@ -63,7 +63,7 @@ func (v *simJobView) mustWaitFor(a *simAttempt, c *simCall) bool {
 // Limit: "A slow store is not a crash". In unrenewedWaitEnd, the token shows whether a lease was renewed.
 func (v *simJobView) latestWaitEnd(a *simAttempt) int64 {
 	t := &v.spec.Timing
-	wasRenewed := kernel.Elapsed(a.end, int64(a.token)) > t.Lease+t.Heartbeat/2
+	wasRenewed := kernel.Elapsed(a.end, int64(a.token)) > t.Lease+t.Heartbeat/4
 	if !a.isOpen || wasRenewed || a.proc == v.p || a.run.counted < t.MaxAttempts {
 		return 0
 	}

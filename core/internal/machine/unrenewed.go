@@ -29,6 +29,13 @@ const maxUnrenewedWait = 4 * time.Minute
 
 func unrenewedWait(j *Job) time.Duration { return min(8*j.spec.Timing.Lease, maxUnrenewedWait) }
 
+// leaseWasRenewed reports whether a lease with the given grant time and end has had a heartbeat. The first
+// heartbeat can follow the grant by only 3/8 of its interval; see alignFirstHeartbeats.
+func (j *Job) leaseWasRenewed(grantedAt, end int64) bool {
+	t := &j.spec.Timing
+	return kernel.Elapsed(end, grantedAt) > t.Lease+t.Heartbeat/4
+}
+
 // unrenewedWaitEnd returns when the wait for the holder of a listed run ends, or 0 if the holder has
 // renewed the lease. storeNow is the time of the recall, or 0 if the store has no clock.
 //
@@ -36,7 +43,7 @@ func unrenewedWait(j *Job) time.Duration { return min(8*j.spec.Timing.Lease, max
 // ahead of that clock, and a renewed lease gets the wait too.
 func unrenewedWaitEnd(now Instant, j *Job, run *store.UnfinishedRun, storeNow int64) monotonic.Time {
 	t := &j.spec.Timing
-	wasRenewed := kernel.Elapsed(run.End, int64(run.Token)) > t.Lease+t.Heartbeat/2
+	wasRenewed := j.leaseWasRenewed(int64(run.Token), run.End)
 	if run.End == 0 || wasRenewed {
 		return 0
 	}
