@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/internal/kit"
+	"github.com/anarchon-go/anarchon/core/store"
 )
 
 // timeoutCheck tests how a plugin classifies its own timeout, which the caller's cancellation precedes in
@@ -12,17 +13,17 @@ var timeoutCheck = kit.Check{
 	ID:       "link/timeout",
 	Promises: []string{"R-ERROR-3"},
 	Says: "a claim reaches the store, its response is dropped, and the caller waits for up to 12 s: " +
-		"if the plugin's own timeout ends the call, the claim is reported as unknown",
-	Causes: "a timeout of the driver or the plugin is wrapped in store.ErrNotApplied",
+		"if the plugin's own timeout ends the call, the claim returns unknown or won",
+	Causes: "a timeout of the driver or the plugin is wrapped in store.ErrNotApplied, or reported as a verdict",
 	Needs:  kit.NeedLink,
 	Limit:  2 * time.Minute,
 	Do: func(r *kit.Run) {
 		c, link := r.OpenLinked()
 		other := r.Open(1)[0]
 
-		const tries = 4
-		for range tries {
-			if outwaitPlugin(r, c, link, other) {
+		const tries = 10
+		for try := range tries {
+			if outwaitPlugin(r, c, link, other, try) {
 				return
 			}
 		}
@@ -34,13 +35,13 @@ var timeoutCheck = kit.Check{
 // default of 10 s.
 const pluginTimeoutLimit = 12 * time.Second
 
-// outwaitPlugin drops the last response to a claim, and waits until the plugin gives up. It reports whether
-// the claim both took effect and returned an error.
-func outwaitPlugin(r *kit.Run, c *kit.Client, link kit.Link, other *kit.Client) bool {
+// outwaitPlugin drops a response to a claim, and waits until the plugin ends the call. It reports whether
+// the claim took effect. try counts from 0.
+func outwaitPlugin(r *kit.Run, c *kit.Client, link kit.Link, other *kit.Client, try int) bool {
 	awaitClaim(r, c)           // the previous try may have closed the connection
 	complete(c, freshClaim(r)) // complete any one-time setup first
 
-	const dropLast = true
+	dropLast := try%3 < 2 // two tries of three
 	fault, _ := loseAnswer(r, link, dropLast, func() { c.Win(freshClaim(r)) })
 	req := freshClaim(r)
 	before := link.Traffic().Swallowed
@@ -49,16 +50,18 @@ func outwaitPlugin(r *kit.Run, c *kit.Client, link kit.Link, other *kit.Client) 
 
 	ctx, cancel := r.Outwait(pluginTimeoutLimit)
 	defer cancel()
+	deadline, _ := ctx.Deadline()
 
 	// The rival claims early, because a short memory window could end before the plugin's timeout.
+	var answer kit.Claimed
 	var err error
 	tookEffect := false
 	concurrently(r, func() {
 		defer cancel()
-		_, err = c.TryClaimContext(ctx, req)
+		answer, err = c.TryClaimContext(ctx, req)
 	}, func() {
 		if awaitSwallowed(ctx, r, link, before) {
-			r.Sleep(responseTimeout) // a store can start its response before it commits
+			r.Sleep(time.Duration(try+1) * responseTimeout) // a store can start its response before it commits
 			tookEffect = isSeenAsTaken(r, other, req.Job)
 		}
 		if !tookEffect {
@@ -66,10 +69,22 @@ func outwaitPlugin(r *kit.Run, c *kit.Client, link kit.Link, other *kit.Client) 
 		}
 	})
 
-	if tookEffect {
-		wantUnknownOutcome(r, "a claim", err)
+	if !tookEffect {
+		return false
 	}
-	return tookEffect && err != nil
+
+	if err == nil { // the dropped response may have been optional
+		c.Want(req, answer, store.VerdictWon)
+	}
+	wantUnknownOutcome(r, "a claim", err)
+
+	endedBy := "the plugin"
+	took := answer.Returned.Sub(answer.Called)
+	if !answer.Returned.Before(deadline) {
+		endedBy = "the caller"
+	}
+	r.Figure("call without a response", "ended by %s after %v", endedBy, kit.Wait(took))
+	return true
 }
 
 // isSeenAsTaken reports whether a rival's claim of the job is refused. An error is legal, because the first

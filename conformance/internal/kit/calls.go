@@ -37,6 +37,7 @@ func call[Q, A any](ctx context.Context, c *Client, do func(context.Context, Q) 
 
 	// Three deadlines can end a call: that of the whole check (r.ctx), one that the check chose for
 	// this call (ctx), and Suite.CallLimit. Reaching the second is expected, and does not end the check.
+	// Neither does the subject's own timeout, after Run.Outwait.
 	expectsTimeout := isDone(ctx) || ctx.Value(outwaitKey{}) != nil
 	switch {
 	case errors.Is(err, errHang):

@@ -30,7 +30,7 @@ const maxUnrenewedWait = 4 * time.Minute
 func unrenewedWait(j *Job) time.Duration { return min(8*j.spec.Timing.Lease, maxUnrenewedWait) }
 
 // leaseWasRenewed reports whether a lease with the given grant time and end has had a heartbeat. The first
-// heartbeat can follow the grant by only 3/8 of its interval; see alignFirstHeartbeats.
+// heartbeat can follow the grant by only 3/8 of its interval; see [kernel.Lease.FirstHeartbeatIsNear].
 func (j *Job) leaseWasRenewed(grantedAt, end int64) bool {
 	t := &j.spec.Timing
 	return kernel.Elapsed(end, grantedAt) > t.Lease+t.Heartbeat/4
