@@ -70,7 +70,7 @@ func TestReaderStartsBeforeService(t *testing.T) {
 		})
 		t.Cleanup(stop)
 
-		mustClaim(t, b, claimOf(job, startSlot), store.VerdictWon)
+		mustClaim(t, b, raceClaim(job, startSlot, "a"), store.VerdictWon)
 		return stop
 	}
 	startService("first")()

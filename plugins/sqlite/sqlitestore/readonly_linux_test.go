@@ -45,7 +45,7 @@ func userRole(child part, _ func()) error {
 			b = newBackend(storekit.Env{})
 			err = b.open(ctx, settings{path: child.path, namespace: defaultNamespace, busy: defaultBusy, noCreate: command == "open"})
 		case "claim":
-			_, err = b.Claim(ctx, claimOf(job, child.slot))
+			_, err = b.Claim(ctx, raceClaim(job, child.slot, "a"))
 		case "count":
 			var a store.JobsAnswer
 			a, err = b.Jobs(ctx, store.JobsRequest{Limit: 10})
