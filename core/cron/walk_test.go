@@ -31,8 +31,12 @@ func TestAgainstOracle(t *testing.T) {
 		exprCount = 5
 	}
 
-	for _, source := range zoneSources(t) {
+	for i, source := range zoneSources(t) {
 		t.Run(source.name, func(t *testing.T) {
+			if i > 0 && !tier.IsReduced() {
+				tier.Nightly(t, "repeats the test with another copy of the time zones")
+			}
+
 			var windows, firings int
 			for _, z := range source.zones {
 				loc := z.load(t)

@@ -52,6 +52,10 @@ func measurePrune(t *testing.T, jobs, runs int) (roundTrips, maxWrites int) {
 }
 
 func TestPruneOfCellsOverlapsFewWrites(t *testing.T) {
+	if testing.Short() {
+		t.Skip("writes thousands of runs")
+	}
+
 	for _, tt := range []struct {
 		jobs, runs    int
 		maxRoundTrips int
@@ -91,6 +95,10 @@ func (s writeCountingStore) Step(ctx context.Context, lock []string, read []Rang
 }
 
 func TestPruneInStepsFillsEachCommit(t *testing.T) {
+	if testing.Short() {
+		t.Skip("writes thousands of runs")
+	}
+
 	for name, tt := range map[string]struct {
 		runs    []int // of each job
 		commits int
