@@ -16,6 +16,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/stores/inspection"
 	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
+	"github.com/anarchon-go/anarchon/plugins/internal/testproxy"
 )
 
 // withhold sets the variables that a plugin process has if the service has name=value.
@@ -65,18 +66,7 @@ func serveConnections(t *testing.T, serve func(conn net.Conn)) (address string) 
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { listener.Close() })
-
-	go func() {
-		for {
-			conn, err := listener.Accept()
-			if err != nil {
-				return
-			}
-			go serve(conn)
-		}
-	}()
-	return listener.Addr().String()
+	return testproxy.Serve(t, listener, func(_ *testproxy.Proxy, client net.Conn) { serve(client) }).Addr()
 }
 
 func TestDemandsProtectThePassword(t *testing.T) {

@@ -12,18 +12,12 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/plugins/internal/connpool"
-	"github.com/anarchon-go/anarchon/plugins/internal/testproxy"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
 // startRefusingProxy returns the url of a proxy that responds to every login with an error.
 func startRefusingProxy(t *testing.T, code, message string) string {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	proxy := testproxy.Serve(t, listener, func(_ *testproxy.Proxy, client net.Conn) {
+	address := serveConnections(t, func(client net.Conn) {
 		server := pgproto3.NewBackend(client, client)
 		if _, err := server.ReceiveStartupMessage(); err != nil {
 			return
@@ -31,7 +25,7 @@ func startRefusingProxy(t *testing.T, code, message string) string {
 		server.Send(&pgproto3.ErrorResponse{Severity: "FATAL", Code: code, Message: message})
 		_ = server.Flush() // the client reports a lost response
 	})
-	return "postgres://app@" + proxy.Addr() + "/app?sslmode=disable"
+	return "postgres://app@" + address + "/app?sslmode=disable"
 }
 
 // cachedError returns the message with which PgBouncer repeats the cause of its last failed login.
