@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testkit/tier"
 )
 
 // measurePrune prunes jobs with the given number of runs from Cells. It returns the round trips in
@@ -53,7 +54,7 @@ func measurePrune(t *testing.T, jobs, runs int) (roundTrips, maxWrites int) {
 
 func TestPruneOfCellsOverlapsFewWrites(t *testing.T) {
 	if testing.Short() {
-		t.Skip("writes thousands of runs")
+		tier.Nightly(t, "writes thousands of runs, and also runs without -short")
 	}
 
 	for _, tt := range []struct {
@@ -96,7 +97,7 @@ func (s writeCountingStore) Step(ctx context.Context, lock []string, read []Rang
 
 func TestPruneInStepsFillsEachCommit(t *testing.T) {
 	if testing.Short() {
-		t.Skip("writes thousands of runs")
+		tier.Nightly(t, "writes thousands of runs, and also runs without -short")
 	}
 
 	for name, tt := range map[string]struct {
